@@ -1,4 +1,4 @@
-//! A cached value that is slow to compute, and that concurrent requests share.
+//! A cached value that is slow to compute, and that concurrent requests share (request coalescing).
 
 use std::sync::Arc;
 use std::time::Duration;

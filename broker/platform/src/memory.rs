@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// The assumption for a system that does not tell.
+/// The size that is assumed if the system does not report one.
 const UNKNOWN_BYTES: usize = 2 << 30;
 
 /// Returns the memory in bytes.

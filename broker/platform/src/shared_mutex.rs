@@ -9,7 +9,7 @@ thread_local! {
     static TAKEN: Cell<u64> = const { Cell::new(0) };
 }
 
-/// A mutex that counts in [`shared_locks_taken`].
+/// A mutex whose acquisitions are counted by [`shared_locks_taken`].
 #[derive(Debug, Default)]
 pub struct SharedMutex<T>(Mutex<T>);
 

@@ -32,11 +32,11 @@ pub trait Store: fmt::Debug + Send + Sync {
         from: &'a Cursor,
     ) -> BoxFuture<'a, Result<Page, StoreError>>;
 
-    /// Deletes an object. A missing one is no error.
+    /// Deletes an object. Deleting a missing one succeeds.
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>>;
 }
 
-/// The place at which a page of a listing begins.
+/// The position at which a page of a listing begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cursor {
     /// The first object.
@@ -80,7 +80,8 @@ impl<'a> Pages<'a> {
         Ok(Some(page.objects))
     }
 
-    /// Returns all objects. Only for a prefix whose objects do not grow with the records.
+    /// Returns all objects. Use it only for a prefix whose number of objects does not grow with the
+    /// amount of data.
     pub async fn collect(mut self) -> Result<Vec<Object>, StoreError> {
         let mut objects = Vec::new();
         while let Some(page) = self.next_page().await? {
@@ -129,7 +130,7 @@ impl Retries {
 pub struct Object {
     /// Its whole key.
     pub key: String,
-    /// Its length.
+    /// Its size in bytes.
     pub bytes: u64,
 }
 

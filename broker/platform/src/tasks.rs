@@ -1,5 +1,5 @@
-//! The background tasks of a node. A task that died unnoticed would leave a node that keeps its
-//! role without doing its work.
+//! Supervision of a node's background tasks, as in Erlang/OTP. A task that died unnoticed would
+//! leave a node that keeps its role without doing its work.
 //!
 //! A task whose state can be rebuilt is restarted after a panic. Any other is critical: its panic
 //! stops the node.
@@ -95,7 +95,8 @@ impl Tasks {
         })
     }
 
-    /// Waits until a critical task has panicked, and returns its name. The panic itself is in the log.
+    /// Waits until a critical task has panicked, and returns its name. The panic itself is in the
+    /// log.
     pub async fn failed(&self) -> &'static str {
         let mut failed = self.failed.subscribe();
         loop {
@@ -110,7 +111,10 @@ impl Tasks {
     /// Aborts the tasks that were started here, and waits until they have ended.
     pub async fn abort(&self) {
         let spawned = std::mem::take(&mut *self.spawned.lock());
-        spawned.iter().for_each(JoinHandle::abort);
+        // Abort all tasks before waiting for the first, so that they end together.
+        for task in &spawned {
+            task.abort();
+        }
         for task in spawned {
             drop(task.await);
         }
@@ -150,8 +154,8 @@ impl Task {
     }
 }
 
-/// Runs the task that `start` returns until it ends without a panic. For tasks that come and go,
-/// and that their owner aborts.
+/// Runs the task that `start` returns until it ends without a panic. This is for tasks with a
+/// limited lifetime, which their owner aborts.
 pub async fn restart_after_panics<F: Future<Output = ()>>(
     name: &'static str,
     mut start: impl FnMut() -> F,

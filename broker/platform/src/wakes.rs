@@ -1,4 +1,4 @@
-//! Wakes: keeps a thread that blocks without warning from taking other tasks with it
+//! Wake-ups: keeps a thread that blocks unexpectedly from stranding other tasks
 //! (docs/decisions/partial-failures.md).
 //!
 //! tokio's threads steal tasks from each other's queues. But each thread also keeps tasks in two
@@ -37,7 +37,7 @@ struct Placeholder {
 /// place.
 ///
 /// Displacing a task wakes another thread, which costs more than an append. So one placeholder
-/// serves a series of calls, until a wake is [noted](note).
+/// serves a series of calls, until [`record_wake`] is called.
 pub fn vacate_lifo_slot() {
     let parent = task::try_id();
     let known =
@@ -49,14 +49,14 @@ pub fn vacate_lifo_slot() {
     }));
 }
 
-/// Notes that this thread wakes a task, which takes the place of the placeholder.
+/// Records that this thread wakes a task, which displaces the placeholder from the LIFO slot.
 pub fn record_wake() {
     // A thread that is ending may have lost the cell already.
     drop(PLACEHOLDER.try_with(Cell::take));
 }
 
-/// Wraps the future of a task, so that each of its wakes is [noted](note), and none is only
-/// deferred.
+/// Wraps the future of a task, so that each of its wakes is [recorded](record_wake), and none is
+/// only deferred.
 pub fn tracked<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let mut work = Box::pin(work);
     let tracking = Arc::new(TrackingWaker(AtomicWaker::new()));

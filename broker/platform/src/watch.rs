@@ -25,7 +25,7 @@ pub struct Receiver<T> {
     id: u64,
     /// The version of the last value that it has seen.
     seen: u64,
-    /// The waker that it has last registered, and the round in which it did so.
+    /// The waker that it has last registered, and the channel's generation at that time.
     registered: Option<(Waker, u64)>,
 }
 
@@ -133,7 +133,9 @@ impl<T> Sender<T> {
         let waiting = self.0.take_waiters(&mut state);
         drop(state);
         drop(value);
-        waiting.into_values().for_each(Waker::wake);
+        for waker in waiting.into_values() {
+            waker.wake();
+        }
         true
     }
 
@@ -182,7 +184,8 @@ impl<T> Receiver<T> {
     }
 
     fn poll_changed(&mut self, context: &Context<'_>) -> Poll<Result<(), Closed>> {
-        // Each turn of each connection polls for the shutdown, so a repeated poll takes no lock.
+        // Every connection polls for the shutdown in each time slice, so a repeated poll takes no
+        // lock.
         if let Some((waker, generation)) = &self.registered
             && *generation == self.channel.generation.load(SeqCst)
             && waker.will_wake(context.waker())
@@ -223,7 +226,9 @@ impl<T> Drop for Sender<T> {
         if state.senders == 0 {
             let waiting = self.0.take_waiters(&mut state);
             drop(state);
-            waiting.into_values().for_each(Waker::wake);
+            for waker in waiting.into_values() {
+                waker.wake();
+            }
         }
     }
 }
@@ -242,7 +247,9 @@ impl<T> Drop for Receiver<T> {
         if state.receivers == 0 {
             let closed_wakers = std::mem::take(&mut state.closed_wakers);
             drop(state);
-            closed_wakers.into_iter().for_each(Waker::wake);
+            for waker in closed_wakers {
+                waker.wake();
+            }
         }
     }
 }

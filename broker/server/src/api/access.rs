@@ -1,4 +1,4 @@
-//! Authorization: a [`Authorization`] checks a request before its handler runs.
+//! Authorization: an [`Authorization`] checks a request before its handler runs.
 //!
 //! Items that the client may not access are removed from the request, so the handler never sees
 //! them, and their error is the same whether they exist or not. A response that lists resources is

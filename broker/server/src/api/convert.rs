@@ -5,8 +5,8 @@ use std::time::Duration;
 use engine::machine::fields::TEXT_BYTES_MAX;
 use protocol::StrBytes;
 
-/// Copies a string into a message. An error message may quote the request, so the string is cut to
-/// the length that clients can decode.
+/// Copies a string into a message. An error message may quote the request, so the string is
+/// truncated to the length that clients can decode.
 pub(super) fn wire(text: &str) -> StrBytes {
     StrBytes::from_string(text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned())
 }

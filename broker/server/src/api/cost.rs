@@ -109,8 +109,8 @@ fn extension_in(frame: &Bytes) -> Option<ApiKey> {
     extensions::extension_in(EndpointType::Brokers, head.version, &body).map(|row| row.key)
 }
 
-/// Returns the memory in bytes that a tenant is charged for a request, given as a frame without its
-/// length. One that will be rejected without decoding costs only its size.
+/// Returns the memory in bytes that a tenant must reserve for a request, given as a frame without
+/// its length. One that will be rejected without decoding costs only its size.
 pub fn of_frame(frame: &Bytes) -> usize {
     let mut body = frame.clone();
     let Ok(head) = header::decode_request_head(&mut body) else { return frame.len() };

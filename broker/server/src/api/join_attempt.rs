@@ -1,4 +1,4 @@
-//! A client's attempt to join a group. The health report reports the clients that keep failing.
+//! A client's attempt to join a group. The health report lists the clients that keep failing.
 
 use std::sync::Arc;
 

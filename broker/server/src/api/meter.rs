@@ -22,7 +22,7 @@ use crate::peers::is_client_id_of_peer;
 use crate::scheduling::Tenant;
 use crate::scheduling::work_queue::WorkQueue;
 
-/// The client that pays for work which a request causes after its handler has returned.
+/// The client whose quotas are charged for work that continues after its handler has returned.
 #[derive(Clone, Debug)]
 pub(super) struct QuotaOwner {
     pub(super) tenant: Tenant,
@@ -34,7 +34,8 @@ impl QuotaOwner {
         Self { tenant: call.peer.tenant(), meter }
     }
 
-    /// Runs a job in the client's turn, and charges its time to `request_percentage`.
+    /// Runs a job in the queue, as the client's tenant, and charges its time to
+    /// `request_percentage`.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         queue: &WorkQueue,
@@ -53,7 +54,7 @@ impl QuotaOwner {
         queue.run(&self.tenant, metered).await
     }
 
-    /// Returns the means to charge the jobs of a search to `request_percentage`.
+    /// Returns a function that charges the jobs of a search to `request_percentage`.
     pub(super) fn time_charge(&self) -> Option<QuotaCharge> {
         let meter = self.meter.clone()?;
         Some(Arc::new(move |took: Duration| meter.charge_duration(took)))

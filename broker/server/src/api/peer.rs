@@ -84,7 +84,7 @@ pub(crate) struct ClientConnection {
     /// The memory in bytes that its last request holds until the response is complete. A handler
     /// that parks more adds to it.
     pub(crate) request_cost: usize,
-    /// Passes the permit of a response beyond its tenant's room to the connection.
+    /// Passes the permit of a response beyond its tenant's headroom to the connection.
     pub(crate) permit_slot: PermitSlot,
     /// True if its client id or its fetch says that it is another node.
     claims_node: bool,
@@ -232,7 +232,7 @@ impl ClientConnection {
         Tenant::of(principal, self.address.ip())
     }
 
-    /// Returns the memory pool that pays for what the client keeps alive.
+    /// Returns the memory pool for the client's reservations.
     pub(crate) fn memory_pool(&self, broker: &Broker) -> MemoryPool {
         if !self.login.is_accepted() {
             // A client that reauthenticates keeps its memory pool.
@@ -250,9 +250,9 @@ impl ClientConnection {
         self.memory_pool.get_or_init(open).clone()
     }
 
-    /// Notes that the peer says that it is another node. It then pays from the reserve, if it has
-    /// the listener and the permission of one. Each claim checks that again, because this broker
-    /// may learn of the ACL after the first.
+    /// Records that the peer claims to be another node. It then uses the inter-broker memory
+    /// budget, if it has the listener and the permission of one. Each claim checks that again,
+    /// because this broker may learn of the ACL after the first.
     pub(super) fn claim_node(&mut self, broker: &Broker) {
         self.claims_node = true;
         let uses_client_budget = self

@@ -157,7 +157,7 @@ impl Dispatcher {
         answer
     }
 
-    /// Returns the memory pool that pays for a connection.
+    /// Returns the memory pool for the reservations of a connection.
     pub(crate) fn memory_pool(&self, peer: &ClientConnection) -> MemoryPool {
         peer.memory_pool(&self.broker)
     }

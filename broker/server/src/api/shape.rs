@@ -172,7 +172,7 @@ pub(super) use {errors, shape, unique_partitions, with_outcome};
 /// Appends a default element to a list of a response, and returns it.
 pub(super) fn push<T: Default>(list: &mut Vec<T>) -> &mut T {
     // A response may have a hundred thousand lists with a single element, and by default each
-    // vector would reserve room for four.
+    // vector would allocate capacity for four.
     if list.is_empty() {
         list.reserve_exact(1);
     }

@@ -1,6 +1,6 @@
 //! The reserve of connections for the operator, who must get in while clients are refused.
 //!
-//! Only its first request shows who is at the other end. So a connection beyond a limit is accepted
+//! Only its first request identifies a client. So a connection beyond a limit is accepted
 //! on probation. It stays only if it names Sapwood's client, and neither writes nor reads records.
 //! Anyone can claim that name, so a full reserve closes an older connection for each new one.
 
@@ -30,7 +30,7 @@ pub(super) const RESERVE_PER_IP_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct AdminReserve(Vec<Arc<ReservedSlot>>);
 
-/// The place of one connection in the reserve.
+/// The slot of one connection in the reserve.
 #[derive(Debug)]
 pub(super) struct ReservedSlot {
     ip: IpAddr,
@@ -97,7 +97,7 @@ impl ReservedSlot {
         is_ours
     }
 
-    /// Waits until a newer connection has taken its place.
+    /// Waits until a newer connection has evicted it.
     pub(super) async fn evicted(&self) {
         self.eviction.notified().await;
     }

@@ -10,9 +10,9 @@
 //!
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is
 //!   reserved for it.
-//! - The tenant pays for the whole of a large request before it is read, for any request before it
-//!   is decoded, and for a response until it is sent ([`ConnectionMemory`]). Without headroom, the
-//!   connection pauses, and no deadline runs meanwhile except that of a login.
+//! - The tenant reserves memory for the whole of a large request before it is read, for any request
+//!   before it is decoded, and for a response until it is sent ([`ConnectionMemory`]). Without
+//!   headroom, the connection pauses, and no deadline runs meanwhile except that of a login.
 //! - A large request that arrives too slowly ([`PartialRequest`]) closes its connection if another
 //!   tenant waits for headroom.
 //! - A response that may be far larger than its request is kept only if the tenant has headroom for
@@ -63,7 +63,7 @@ pub(crate) const IN_FLIGHT_MAX: usize = 256;
 /// The number of unsent response bytes at which a connection stops reading requests.
 const OUTBOX_MAX: usize = 1 << 20;
 
-/// The usual size of a receive buffer, which is not charged.
+/// The usual size of a receive buffer, which needs no reservation.
 const SMALL_BUFFER: usize = 16 << 10;
 
 /// The size up to which a request is measured only while it is decoded, which spares a second pass.
@@ -205,7 +205,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.update_reservations();
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
-                // The outbox has headroom again. Collect the remaining responses now: those that
+                // The outbox is no longer full. Collect the remaining responses now: those that
                 // are already complete will not wake this task.
                 Poll::Ready(Ok(())) if is_full => continue,
                 Poll::Ready(Ok(())) | Poll::Pending => {}
@@ -258,7 +258,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.memory.update_reservations(requests, self.response_bytes(), &*self.requests);
     }
 
-    /// Charges this many bytes besides the requests in flight. If it returns `false`, either
+    /// Reserves this many bytes besides the requests in flight. If it returns `false`, either
     /// headroom or the end of those requests wakes `cx`.
     fn poll_headroom(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         let bytes = bytes + self.in_flight.request_bytes();
@@ -281,8 +281,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         has_headroom
     }
 
-    /// Charges a request, and returns the source of its response's size. Returns `None` if it must
-    /// wait; then `cx` is woken later.
+    /// Reserves the memory of a request, and returns the source of its response's size. Returns
+    /// `None` if it must wait; then `cx` is woken later.
     fn poll_start(
         &mut self,
         request: &Bytes,
@@ -431,7 +431,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             let is_first_login =
                 !self.requests.is_authenticated() && self.requests.memory_pool().is_none();
             let query = (growth != Growth::Bounded).then(|| request.clone());
-            // The guess for a small request gives way to the cost that its handler has measured.
+            // The estimate for a small request is replaced by the cost that its handler has
+            // measured.
             let is_estimate = query.is_none() && request.len() <= SMALL_REQUEST;
             let cost = if is_estimate { request.len() } else { cost };
             let response = self.requests.dispatch(request);
@@ -479,7 +480,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if self.buffer_bytes > ALLOWANCE.max(request.len() * BUFFER_SHARE_MIN) {
             request = Bytes::copy_from_slice(&request);
         }
-        // Without its spare buffer, a connection repays an overcommit when this request ends.
+        // Without its spare buffer, a connection ends its overcommit when this request ends.
         let is_spare = self.frames.reserved() > ALLOWANCE && self.frames.buffered() <= ALLOWANCE;
         if is_spare && self.memory.is_contended() {
             self.frames.shrink();
@@ -553,7 +554,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             Some(due) if due > now => Ok(idle_at.min(due)),
             Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
             // The broker holds the request up: it has no headroom, or it is a query that waits for
-            // its turn.
+            // its permit.
             Some(_) if (self.is_paused || self.delayed.is_some()) && self.outbox.is_empty() => {
                 Ok(idle_at.min(now + self.limits.request))
             }

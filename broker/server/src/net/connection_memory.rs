@@ -1,4 +1,4 @@
-//! The memory that one connection holds, and its reservations to the tenant's memory pool
+//! The memory that one connection holds, and its reservations in the tenant's memory pool
 //! (docs/decisions/memory-pools.md).
 //!
 //! A connection with earlier requests in progress grows only while its tenant has headroom, and
@@ -26,7 +26,7 @@ const LARGE_RESPONSE: usize = 256 << 10;
 /// The reservations of a connection.
 #[derive(Debug)]
 pub(super) struct ConnectionMemory {
-    /// Pays until the client has logged in.
+    /// The memory pool until the client has logged in.
     login_pool: MemoryPool,
     /// The bytes of requests, and of responses, that need no reservation.
     allowance: usize,
@@ -65,7 +65,7 @@ impl ConnectionMemory {
         self.allowance
     }
 
-    /// Returns the memory pool that pays.
+    /// Returns the memory pool for new reservations.
     pub(super) fn memory_pool(&self, handler: &dyn RequestHandler) -> MemoryPool {
         handler.memory_pool().unwrap_or_else(|| self.login_pool.clone())
     }
@@ -80,7 +80,7 @@ impl ConnectionMemory {
         self.is_queued
     }
 
-    /// Charges this total for requests, if the tenant has headroom for it now.
+    /// Reserves this total for requests, if the tenant has headroom for it now.
     pub(super) fn try_grow(&mut self, bytes: usize, handler: &dyn RequestHandler) -> bool {
         let bytes = bytes_to_reserve(bytes, self.allowance);
         if bytes == 0 {
@@ -96,7 +96,7 @@ impl ConnectionMemory {
         fits
     }
 
-    /// Charges this total for requests. Returns `false` if the connection must wait; then `cx` is
+    /// Reserves this total for requests. Returns `false` if the connection must wait; then `cx` is
     /// woken when it may continue.
     #[inline]
     pub(super) fn poll_grow(
@@ -144,7 +144,7 @@ impl ConnectionMemory {
             bytes => get_or_reserve(reservation, category, handler, &self.login_pool).resize(bytes),
         };
         // An overcommit lasts until its response is sent. Otherwise, each waiting request would add
-        // a response in turn.
+        // another response beyond the headroom.
         let holds_overcommit_for_response = responses > self.allowance && self.is_overcommitted();
         if !self.is_queued && !holds_overcommit_for_response {
             set(
@@ -164,14 +164,14 @@ impl ConnectionMemory {
         }
     }
 
-    /// Charges the present responses in full from now on. The allowance is only for those that pass
-    /// within a moment.
+    /// Reserves the present responses in full from now on. The allowance is only for those that are
+    /// sent quickly.
     pub(super) fn end_response_allowance(&mut self) {
         self.is_allowance_suspended = true;
     }
 
-    /// Starts the turn of an overcommit again, because its request has arrived. Until then, its
-    /// rate was what counted.
+    /// Restarts the time slice of an overcommit, because its request has arrived. Until then, only
+    /// its transfer rate was checked.
     pub(super) fn restart_time_slice(&mut self) {
         if self.is_overcommitted() {
             self.overcommitted_at = Some(Instant::now());
@@ -189,7 +189,7 @@ impl ConnectionMemory {
         self.login_pool.metrics().totals.reads_paused.increment();
     }
 
-    /// Returns whether any memory is charged.
+    /// Returns whether any memory is reserved.
     pub(super) fn is_held(&self) -> bool {
         self.requests.is_some() || self.responses.is_some()
     }
@@ -206,15 +206,15 @@ impl ConnectionMemory {
             .filter(|_| self.requests.as_ref().is_some_and(Reservation::blocks_others))
     }
 
-    /// Returns whether the connection has had the overcommit for a whole turn, and another tenant
-    /// waits for it.
+    /// Returns whether the connection has had the overcommit for a whole time slice, and another
+    /// tenant waits for it.
     pub(super) fn has_exceeded_time_slice(&self, now: Instant) -> bool {
         self.overcommitted_at.is_some_and(|at| at + OVERCOMMIT_TIME_SLICE <= now)
             && self.is_overcommitted()
             && self.keeps_other_tenants_waiting()
     }
 
-    /// Returns whether the connection is charged for requests while another tenant waits for
+    /// Returns whether the connection has a reservation for requests while another tenant waits for
     /// headroom.
     pub(super) fn keeps_other_tenants_waiting(&self) -> bool {
         self.requests.as_ref().is_some_and(Reservation::blocks_other_tenants)
@@ -232,8 +232,8 @@ impl ConnectionMemory {
     }
 }
 
-/// Charges are rounded up, so that small requests rarely change the counters that all connections
-/// share.
+/// Reservations are rounded up, so that small requests rarely change the counters that all
+/// connections share.
 fn bytes_to_reserve(bytes: usize, allowance: usize) -> usize {
     if bytes <= allowance { 0 } else { bytes.next_multiple_of(allowance / 2) }
 }

@@ -12,7 +12,7 @@ const PENDING_REQUEST_BYTES: usize = 3 << 10;
 /// The memory of even the smallest complete response: its buffer, its list and its entry.
 const RESPONSE_BYTES_MIN: usize = 512;
 
-/// The capacity that an empty queue keeps, in entries. This memory is not charged to any tenant.
+/// The capacity that an empty queue keeps, in entries. This memory has no reservation.
 const IDLE_CAPACITY: usize = 8;
 
 /// The queue, and the memory that it keeps alive.

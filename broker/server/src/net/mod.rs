@@ -1,9 +1,12 @@
 //! The network: listeners and connections, and the limits on their resources.
 //!
-//! `listener` accepts connections, `permit` counts them, `connection` reads requests and writes
-//! responses, `controllers` responds to other controllers, `jwks` reads the keys of token
-//! issuers, `outbox` holds unsent responses, `memory` charges a connection's memory to its tenant,
-//! `query` keeps a request whose response may not fit, `partial_request` times a large request.
+//! | module | purpose |
+//! |---|---|
+//! | `listener`, `permit`, `admin_reserve` | accept connections, within the limits on their number |
+//! | `connection`, `in_flight`, `outbox` | read requests, and write their responses in order |
+//! | `connection_memory`, `query`, `partial_request` | limit the memory of a connection |
+//! | `controllers` | serves the controller listener |
+//! | `tls`, `principal`, `jwks` | certificates, their principals, and the keys of OAuth providers |
 
 mod admin_reserve;
 mod closed;

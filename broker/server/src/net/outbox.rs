@@ -17,7 +17,7 @@ const SLICES_PER_WRITE: usize = 32;
 /// The memory of even the smallest response: its buffer, and its entry in the queue.
 const CHUNK_BYTES_MIN: usize = 384;
 
-/// The capacity that an empty outbox keeps, in chunks. This memory is not charged to any tenant.
+/// The capacity that an empty outbox keeps, in chunks. This memory has no reservation.
 const IDLE_CAPACITY: usize = 32;
 
 /// Chunks in the order in which they are sent. Large ones are slices of the log itself, unless the

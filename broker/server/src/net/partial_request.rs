@@ -19,7 +19,7 @@ const LAG_MAX: Duration = Duration::from_secs(4);
 pub(super) struct PartialRequest {
     bytes_per_second: f64,
     /// The time until which it has kept its rate. This is never in the future, so a burst does not
-    /// excuse a later trickle.
+    /// make up for a later stall.
     on_time_until: Instant,
 }
 
@@ -36,7 +36,7 @@ impl PartialRequest {
         self.on_time_until = now.min(self.on_time_until + earned);
     }
 
-    /// Forgives its lag, because the broker has not been reading.
+    /// Resets its lag, because the broker has not been reading.
     pub(super) fn reset_lag(&mut self, now: Instant) {
         self.on_time_until = now;
     }

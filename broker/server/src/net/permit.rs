@@ -12,8 +12,8 @@ use super::admin_reserve::{AdminReserve, RESERVE_PER_IP_MAX, ReservedSlot};
 use crate::scheduling::Tenant;
 use crate::scheduling::limit_refusals::Usage;
 
-/// The memory of a slot: what a connection with a small allowance can hold without a reservation,
-/// with its socket in the kernel.
+/// The memory of a slot: the bytes that a connection with a small allowance can hold without a
+/// reservation, including its socket in the kernel.
 const SLOT_BYTES: usize = 40 << 10;
 
 /// The slots of a connection with TLS, which can fill the buffers of its session.
@@ -147,7 +147,8 @@ impl ConnectionCounts {
         ConnectionPermit { counts, ip, slots: 0, reserved_slot, has_full_allowance: false }
     }
 
-    /// Returns the limits of which most is used, each with the address that has the most.
+    /// Returns the limits that are nearly reached, each with the address that has the most
+    /// connections.
     pub(crate) fn near_limit(&self) -> Vec<Usage> {
         let counts = self.counts.lock();
         let largest = counts.ordinary.by_ip.iter().max_by_key(|(_, count)| **count);
@@ -220,7 +221,7 @@ impl ByAddress {
 }
 
 impl ConnectionPermit {
-    /// Returns its place in the reserve, if the connection exceeds a limit.
+    /// Returns its slot in the reserve, if the connection exceeds a limit.
     pub(super) fn reserved_slot(&self) -> Option<&Arc<ReservedSlot>> {
         self.reserved_slot.as_ref()
     }

@@ -5,8 +5,11 @@
 //! `ssl.principal.mapping.rules` can then change it (KIP-371):
 //!
 //! ```text
-//! RULE:^CN=(.*?),.*$/$1/L,DEFAULT      pattern / replacement / L or U for lower or upper case; DEFAULT keeps the name
+//! RULE:^CN=(.*?),.*$/$1/L,DEFAULT
 //! ```
+//!
+//! A rule has a pattern, a replacement, and optionally `L` or `U` for lower or upper case.
+//! `DEFAULT` keeps the name.
 
 use std::sync::Arc;
 

@@ -43,7 +43,9 @@ impl<T: Clone> Reloaded<T> {
     ) -> Result<Self, TlsError> {
         let stamps = stamps(&files);
         let (value, mut expiry) = load()?;
-        expiry.iter_mut().for_each(Expiry::warn_if_due);
+        if let Some(expiry) = &mut expiry {
+            expiry.warn_if_due();
+        }
         let current = Current { value, expiry, stamps, checked_at: Instant::now() };
         Ok(Self { files, load: Box::new(load), current: Mutex::new(current) })
     }
@@ -64,7 +66,9 @@ impl<T: Clone> Reloaded<T> {
                 current.stamps = stamps;
                 self.reload(&mut current);
             }
-            current.expiry.iter_mut().for_each(Expiry::warn_if_due);
+            if let Some(expiry) = &mut current.expiry {
+                expiry.warn_if_due();
+            }
         }
         current.value.clone()
     }
@@ -72,7 +76,8 @@ impl<T: Clone> Reloaded<T> {
     fn reload(&self, current: &mut Current<T>) {
         match (self.load)() {
             Ok((value, expiry)) => {
-                (current.value, current.expiry) = (value, expiry);
+                current.value = value;
+                current.expiry = expiry;
                 info!("reloaded the certificates; new connections use them");
             }
             Err(error) => {

@@ -20,8 +20,8 @@ pub(crate) trait RequestHandler {
         true
     }
 
-    /// Returns the memory pool that pays for the connection, or `None` until the client has logged
-    /// in.
+    /// Returns the memory pool for the connection's reservations, or `None` until the client has
+    /// logged in.
     fn memory_pool(&self) -> Option<MemoryPool> {
         None
     }

@@ -1,7 +1,7 @@
-//! Authorizes the dead letter settings of a share group.
+//! Authorizes the dead-letter settings of a share group.
 //!
-//! The checks here only tell the user early. Concurrent requests, new topics and revoked ACLs
-//! escape them, so the user is stored with each setting, and [each write is
+//! The checks here only give the user an early error. Concurrent requests, new topics and revoked
+//! ACLs bypass them, so the user is stored with each setting, and [each write is
 //! authorized](crate::queues::dead_letters).
 
 use std::sync::Arc;

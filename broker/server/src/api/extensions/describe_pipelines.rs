@@ -13,7 +13,7 @@ impl Handler for DescribePipelines {
                 from.broker.describe_writes(&self.topics)
             };
             // Another broker gets all facts, as it does with QueryConsole. Its console restricts
-            // them for each visitor.
+            // them for each user.
             let cluster = ResourceType::Cluster;
             if !from.permissions.may_see(Operation::ClusterAction, cluster, CLUSTER_NAME) {
                 let may_describe = |resource, name: &str| from.may_describe(resource, name);

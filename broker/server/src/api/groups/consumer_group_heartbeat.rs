@@ -107,8 +107,8 @@ impl Member {
         let heartbeat =
             ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
         let reply = match self.broker.coordinators.call_group(&self.tenant, heartbeat).await {
-            // The new topics find no room. The member keeps its old ones, and its next heartbeat
-            // tries again.
+            // The tenant has no headroom for the new topics. The member keeps its old ones, and its
+            // next heartbeat tries again.
             Err(refused) if refused.code == ErrorCode::CoordinatorLoadInProgress => {
                 return Ok(first_reply.clone());
             }
@@ -119,7 +119,7 @@ impl Member {
     }
 
     /// Returns the topics that match a pattern. The client chooses the pattern and the names, so
-    /// the search waits for its tenant's turn.
+    /// the search runs in a work queue that is fair to tenants.
     async fn resolve_pattern(
         &self,
         search: PatternSearch,

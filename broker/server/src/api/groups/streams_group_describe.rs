@@ -31,7 +31,9 @@ impl Api for StreamsGroupDescribeRequest {
             },
         );
         authorization.redact(|permissions, response| {
-            response.groups.iter_mut().for_each(|group| redact(permissions, group))
+            for group in &mut response.groups {
+                redact(permissions, group);
+            }
         });
         Ok(())
     }

@@ -2,8 +2,8 @@
 //!
 //! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next
 //! epoch. It ends on a fetch with epoch −1, after [`IDLE_MAX`] without a fetch, or when the broker
-//! stops. Its tenant pays for its size, and loses sessions if it holds more than it may keep. A
-//! client that gets no session sends full fetches.
+//! stops. Its memory is reserved in its tenant's pool. A tenant loses sessions if it exceeds its
+//! limit. A client that gets no session sends full fetches.
 //!
 //! Session ids are random, and a session belongs to the principal that created it. For everyone
 //! else it does not exist.
@@ -116,7 +116,8 @@ impl Sessions {
             |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_retain(0);
         for shard in &self.shards {
             let ids: Vec<i32> = shard.lock().keys().copied().collect();
-            // One at a time, because each one that ends makes room for the others of its tenant.
+            // One at a time, because each one that ends frees headroom for the others of its
+            // tenant.
             for id in ids {
                 let must_end = shard.lock().get(&id).is_some_and(is_over);
                 if must_end {
@@ -155,7 +156,7 @@ impl Sessions {
         &self.shards[id.unsigned_abs() as usize % SHARDS]
     }
 
-    /// Returns the session that a request names, if the client owns it, and notes its use.
+    /// Returns the session that a request names, if the client owns it, and records its use.
     fn find(&self, now: Instant, request: &SessionRequest) -> Option<Arc<Mutex<Session>>> {
         let mut shard = self.shard(request.id).lock();
         let own = shard.get_mut(&request.id).filter(|cached| {

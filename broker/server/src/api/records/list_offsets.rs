@@ -2,9 +2,9 @@
 //! timestamp.
 //!
 //! A search by timestamp may read a segment that is not in memory, so it waits in
-//! `Partitions::searches`. The earliest and latest offsets are returned at once. Partitions with a
-//! history in the object store are searched first, many at a time, until the timeout of the request
-//! or `remote.list.offsets.request.timeout.ms` (KIP-1075).
+//! `RecordResources::searches`. The earliest and latest offsets are returned at once. Partitions
+//! with a history in the object store are searched first, many at a time, until the timeout of the
+//! request or `remote.list.offsets.request.timeout.ms` (KIP-1075).
 //!
 //! Version 0 works differently: it returns a list of possible start offsets that precede the
 //! timestamp, newest first. The candidates are the log end offset and the base offsets of the

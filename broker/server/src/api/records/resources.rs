@@ -55,7 +55,7 @@ impl RecordResources {
 }
 
 /// Returns how many bytes of records the next response to a tenant may have without a
-/// [permit](MemoryPool::oversize).
+/// [permit](MemoryPool::acquire_oversize_permit).
 pub(crate) fn affordable_bytes(memory_pool: &MemoryPool) -> usize {
     // One response gets half of the headroom, so that it leaves some to the tenant's other clients.
     let share = memory_pool.headroom_for_records() / 2;

@@ -59,8 +59,8 @@ async fn administer(
         .await
 }
 
-/// Lets the share coordinators do a group's work, and tells the group coordinator of the topics in
-/// which all of it is done. Fails if some is left.
+/// Asks the share coordinators to initialize and delete a group's states, and reports the completed
+/// topics to the group coordinator. Fails if any topic is incomplete.
 async fn apply_state_changes(
     broker: &Broker,
     group: &GroupId,

@@ -54,7 +54,9 @@ impl Api for CreateTopicsRequest {
         );
         if authorization.version >= CONFIGS_SINCE {
             authorization.redact(|permissions, response| {
-                response.topics.iter_mut().for_each(|topic| redact(permissions, topic))
+                for topic in &mut response.topics {
+                    redact(permissions, topic);
+                }
             });
         }
         Ok(())

@@ -308,9 +308,9 @@ fn to_response(
     response
 }
 
-/// Omits the leaders that may have been replaced, and the brokers on this side of the cut, so that
-/// the client asks the other side. It names no new leader, because it does not know that one's
-/// epoch.
+/// Omits the leaders that may have been replaced, and the brokers on this side of the network
+/// partition, so that the client asks the other side. It names no new leader, because it does not
+/// know that one's epoch.
 fn redirect_clients(redirect: &Redirect, image: &Image, response: &mut MetadataResponse) {
     let mut has_replaced = false;
     let mut leaders = BTreeSet::new();

@@ -1,8 +1,8 @@
-//! The receive buffer of a connection, and the headroom that its tenant pays for it.
+//! The receive buffer of a connection, and its reservation in the tenant's memory pool.
 //!
 //! A request that outgrows the small buffer reserves its whole size before more of it is read. If
-//! it paid as its bytes arrive, half-received requests would fill the headroom, and none could
-//! finish. The memory itself is still allocated as the bytes arrive.
+//! the reservation grew as its bytes arrive, half-received requests would fill the headroom, and
+//! none could finish. The memory itself is still allocated as the bytes arrive.
 
 use std::task::Context;
 use std::time::Duration;
@@ -46,7 +46,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let end = match self.frames.announced() {
             // Bytes beyond the end of this request may have to be moved within the buffer.
             Some(len) => len + unreserved,
-            // A larger buffer has been paid for.
+            // A larger buffer has a reservation already.
             None if unreserved == SMALL_BUFFER || self.buffer_bytes > 0 => usize::MAX,
             None => unreserved,
         };
@@ -54,7 +54,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     }
 
     fn poll_large_buffer(&mut self, len: usize, cx: &mut Context<'_>) -> bool {
-        // The surplus pays for the decoded form of most requests, which then need not wait a second
+        // The surplus covers the decoded form of most requests, which then need not wait a second
         // time.
         let whole = len + self.memory.allowance();
         if whole > self.buffer_bytes {
@@ -77,8 +77,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         true
     }
 
-    /// Ends the arrival of a large request. It gives up its spare buffer rather than wait for
-    /// headroom a second time.
+    /// Handles the completion of a large request. The connection releases its spare buffer rather
+    /// than wait for headroom a second time.
     pub(super) fn finish_large_request(&mut self, cost: usize) {
         self.memory.restart_time_slice();
         if self.has_spare_buffer() && !self.try_headroom(self.large_buffer_bytes() + cost) {
@@ -90,7 +90,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.frames.reserved() > self.frames.buffered()
     }
 
-    /// Charges this many bytes besides the requests in flight, if the tenant has headroom now.
+    /// Reserves this many bytes besides the requests in flight, if the tenant has headroom now.
     fn try_headroom(&mut self, bytes: usize) -> bool {
         self.memory.try_grow(bytes + self.in_flight.request_bytes(), &*self.requests)
     }

@@ -1,5 +1,5 @@
-//! The periodic check of a connection that holds memory: once a second, it must show that it keeps
-//! none from others without need.
+//! The periodic check of a connection that holds memory: once a second, it releases unneeded
+//! memory, or is closed if it has stalled while others wait.
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
@@ -8,7 +8,7 @@ use super::{CHECK_INTERVAL, Closed, Connection, SMALL_BUFFER};
 use crate::scheduling::OversizePermit;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// Gives up what the connection need not hold, and plans the next periodic check. Returns an
+    /// Releases unneeded memory, and schedules the next periodic check. Returns an
     /// error if the connection must end.
     pub(super) fn periodic_check(&mut self, now: Instant) -> Result<(), Closed> {
         let is_held_up = !self.may_read() && self.is_waiting();
@@ -52,8 +52,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             None => self.memory.has_exceeded_time_slice(now),
         };
-        // A response with a permit may take any time, but not rest while others wait for one. The
-        // timeout is long, because a socket becomes writable only after a megabyte or so is read.
+        // A response with a permit may take any time, but must not stall while others wait for one.
+        // The timeout is long, because a socket becomes writable only after a megabyte or so is
+        // read.
         let keeps_permit_unused = self.active_at + self.limits.request <= now
             && self.outbox.permits().any(OversizePermit::blocks_others);
         has_used_its_time_slice

@@ -28,8 +28,8 @@ use crate::lifecycle::{Node, OpenedNode};
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 
 const REQUESTS: u64 = 500;
-/// The locks that a producer takes in a second, whatever its rate: one for the rhythm of its topic,
-/// and two for lazy syncs.
+/// The locks that a producer takes in a second, whatever its rate: one for the write interval of
+/// its topic, and two for lazy syncs.
 const LOCKS_PER_SECOND: u64 = 3;
 
 async fn start(dir: &TempDir) -> Node {

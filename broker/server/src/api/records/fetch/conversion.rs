@@ -1,8 +1,8 @@
 //! Fetches of consumers from before Kafka 0.11, which get message sets instead of batches.
 //!
-//! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take
-//! turns. A batch that is too large for that goes to `RecordResources::decompressions`, where it
-//! does not delay them.
+//! Each fetch converts a limited amount in the queue `RecordResources::conversions`, so consumers
+//! share it fairly. A batch that is too large for that goes to `RecordResources::decompressions`,
+//! where it does not delay them.
 //!
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so
 //! the consumer cannot advance past them. If a read yields nothing else, the broker therefore reads
@@ -37,12 +37,12 @@ const SCARCE_LEN_MAX: usize = 512 << 10;
 /// The maximum number of times that one fetch skips ahead.
 const SKIPS_MAX: usize = 1_000;
 
-/// The number of skips that a round counts as if other partitions have results, because the next
-/// round converts them again.
+/// The number of skips that one attempt counts for if other partitions have results, because the
+/// next attempt converts them again.
 const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
 
 impl FetchContext {
-    /// Runs the fetch, and converts its records at the consumer's expense.
+    /// Runs the fetch, and converts its records within the consumer's quotas.
     pub(super) async fn converted(
         mut self,
         format: Format,
@@ -118,8 +118,8 @@ impl FetchContext {
                 conversion = quota_owner.run(&records.decompressions, convert).await;
             }
             let ConversionAttempt { attempt, skips, .. } = conversion;
-            // As in Kafka, a consumer pays for the stored batches, even if it gets only their last
-            // record.
+            // As in Kafka, a consumer's quota is charged for the stored batches, even if it gets
+            // only their last record.
             quota_owner.charge_discarded(stored.saturating_sub(attempt.records_len()));
             let has_update = attempt.has_records()
                 || attempt.results.iter().any(|result| result.outcome.is_err());

@@ -45,7 +45,8 @@ pub(super) struct Records {
     pub(super) cold: Option<Box<ReadPlan>>,
     /// Set if the records are on their way from the store.
     pub(super) remote_read: Option<LoadCompletion>,
-    /// Pays for the records until the response is built. The connection pays from then on.
+    /// The reservation for the records until the response is built. The connection then has its
+    /// own.
     pub(super) memory: Option<Reservation>,
 }
 

@@ -30,8 +30,8 @@ use crate::telemetry::choices::MemoryCategory;
 /// limit otherwise.
 pub(super) const PARTITIONS_MAX: usize = 120_000;
 
-/// The memory of a partition's subscriptions, and of its places in the ready list and among the due
-/// partitions.
+/// The memory of a partition's subscriptions, and of its entries in the ready list and among the
+/// due partitions.
 const TRACKING_BYTES: usize = 112;
 
 /// The partitions of one session. The slot of a partition is its index.
@@ -51,7 +51,7 @@ pub(crate) struct Session {
     first: usize,
     /// The number of passes so far.
     passes: u64,
-    /// The terms of the last pass.
+    /// The parameters of the last pass.
     parameters: Option<FetchParameters>,
     reservation: Reservation,
 }

@@ -78,9 +78,10 @@ pub(super) struct Acquisition {
     permissions: Permissions,
     quota_owner: QuotaOwner,
     meter: Option<QuotaMeter>,
-    /// Pays for the records until the response is built.
+    /// The reservation for the records until the response is built.
     memory: Reservation,
-    /// The bytes of records for which the tenant had room, and the permit for a larger first batch.
+    /// The bytes of records for which the tenant had headroom, and the permit for a larger first
+    /// batch.
     affordable_bytes: usize,
     oversize: Option<OversizePermit>,
     notifier: Arc<Notifier>,
@@ -93,7 +94,7 @@ pub(super) struct Acquisition {
     /// although others wait.
     records_max: i64,
     quick_records: i64,
-    /// The records and bytes that the response still has room for.
+    /// The records and bytes that still fit into the response.
     demand: AcquireRequest,
     bytes_left: usize,
     bytes_min: usize,
@@ -193,7 +194,7 @@ impl Acquisition {
     }
 
     /// Returns the records and the errors of the partitions that have any, and the permit if they
-    /// exceed the room of the tenant.
+    /// exceed the headroom of the tenant.
     pub(super) async fn run(
         mut self,
     ) -> (BTreeMap<PartitionKey, Result<Delivery, ErrorCode>>, Option<OversizePermit>) {
@@ -305,8 +306,8 @@ impl Acquisition {
             })
     }
 
-    /// Acquires records from one partition if it is this fetch's turn. The last attempt of a fetch
-    /// does not wait for its turn.
+    /// Acquires records from one partition if this fetch is at the front of its queue. The last
+    /// attempt of a fetch ignores the queue.
     async fn acquire_from_partition(
         &mut self,
         partition_key: PartitionKey,
@@ -377,13 +378,14 @@ impl Acquisition {
         Ok(())
     }
 
-    /// Returns whether the tenant has room for these batches, or a permit.
+    /// Returns whether the tenant has headroom for these batches, or a permit.
     fn may_send(&self, chunk: &Chunk) -> bool {
         let permitted = self.oversize.as_ref().map_or(0, OversizePermit::bytes);
         chunk.bytes.len() <= self.affordable_bytes.max(permitted)
     }
 
-    /// Reads the batches of a turn. Returns `None` if the fetch should wait for more records.
+    /// Reads the batches at a read position. Returns `None` if the fetch should wait for more
+    /// records.
     async fn read(
         &mut self,
         share: &SharePartition,
@@ -414,7 +416,7 @@ impl Acquisition {
         Ok((end.get() > read_position.from && !is_short && !is_long).then_some(chunk))
     }
 
-    /// Shows the batches to the window. If it only skips or notes them, the fetch makes another
+    /// Passes the batches to the window. If it only skips or indexes them, the fetch makes another
     /// attempt.
     async fn acquire(
         &self,

@@ -1,6 +1,6 @@
-//! Describes batches to a window, and selects those to send. A batch is opened only for a group
-//! with delays, expiry, backoff or key order, if it has gaps, or if it is large and a member takes
-//! a small part of it. That never happens on a connection's thread.
+//! Describes batches to a window, and selects those to send. The records of a batch are decoded
+//! only for a group with delays, expiry, backoff or key order, if it has gaps, or if it is large
+//! and a member takes a small part of it. That never happens on a connection's thread.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
@@ -30,8 +30,8 @@ const WHOLE_BYTES_MAX: usize = 32 << 10;
 /// That size for each acquired record.
 const WHOLE_BYTES_PER_RECORD_MAX: usize = 4 << 10;
 
-/// The most new records that a window is shown at once. It keeps an entry for each, and a batch can
-/// have millions.
+/// The most new records that are passed to a window at once. It keeps an entry for each, and a
+/// batch can have millions.
 const RECORDS_MAX: usize = 20_000;
 
 /// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.

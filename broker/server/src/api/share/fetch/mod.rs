@@ -102,7 +102,7 @@ impl Api for ShareFetchRequest {
     }
 }
 
-/// Refuses a request. One that finds no room is delayed, because clients retry at once.
+/// Refuses a request. A refusal for lack of headroom is delayed, because clients retry at once.
 fn refusal(
     request: ShareFetchRequest,
     version: i16,
@@ -113,7 +113,7 @@ fn refusal(
     request.refuse(&Rejection::new(version, error.code, &error.message)).delayed(wait)
 }
 
-/// Returns the reason why a request makes no sense.
+/// Returns the reason why a request is invalid, if it is.
 fn validation_error(request: &ShareFetchRequest) -> Option<&'static str> {
     let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
     let limits = [request.max_bytes, request.min_bytes, request.max_records, request.max_wait_ms];
@@ -131,8 +131,8 @@ fn validation_error(request: &ShareFetchRequest) -> Option<&'static str> {
     })
 }
 
-/// Changes the partitions of the session, and charges them. Returns the added ones. After an error,
-/// the session must end.
+/// Changes the partitions of the session, and reserves their memory. Returns the added ones. After
+/// an error, the session must end.
 fn subscribe(
     exchange: &Exchange,
     request: &ShareFetchRequest,

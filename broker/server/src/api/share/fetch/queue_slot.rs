@@ -1,4 +1,5 @@
-//! A fetch's place at a share-partition, and the records that it has acquired there.
+//! A fetch's position in the queue of a share-partition, and the records that it has acquired
+//! there.
 
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ impl Delivery {
     }
 }
 
-/// A fetch's place in the queue of a share-partition. Dropping it passes the turn on.
+/// A fetch's position in the queue of a share-partition. Dropping it lets the next fetch proceed.
 pub(super) struct QueueSlot {
     pub(super) attachment: Arc<Attachment>,
     /// The first round trip after the request arrived.
