@@ -45,8 +45,9 @@ fn problems(config: &BrokerConfig) -> Vec<Problem> {
             ("other brokers", cluster.to_brokers()),
             ("the controllers", cluster.to_controllers.as_ref()),
         ] {
-            problems
-                .extend(tls::connector(settings, &tcp).err().map(|error| unusable(peers, &error)));
+            if let Err(error) = tls::connector(settings, &tcp) {
+                problems.push(unusable(peers, &error));
+            }
         }
     }
     problems

@@ -4,17 +4,14 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use config::DelegatingKey;
-use config::Grant;
-use config::Settings;
-use config::Target;
 use config::alter::{self, AlterError};
+use config::{DelegatingKey, Grant, Settings, Target};
 use engine::controller::{ApiError, ConfigChange, ConfigRules, TopicRules};
 use engine::metadata::{ConfigResource, ConfigValues, ResourceKind};
 
 /// Validates changes against this release's key definitions and this broker's settings.
 #[derive(Debug)]
-pub(super) struct Rows(pub(super) Arc<ArcSwap<Settings>>);
+pub(super) struct KeyDefinitionRules(pub(super) Arc<ArcSwap<Settings>>);
 
 /// Returns the kind of configuration that a resource has.
 pub fn target(resource: &ConfigResource) -> Target {
@@ -27,7 +24,7 @@ pub fn target(resource: &ConfigResource) -> Target {
     }
 }
 
-impl ConfigRules for Rows {
+impl ConfigRules for KeyDefinitionRules {
     fn apply(
         &self,
         resource: &ConfigResource,
@@ -39,7 +36,8 @@ impl ConfigRules for Rows {
         let ConfigChange { key, operation, value } = change;
         if target == Target::Group && Grant::is_key(key) {
             // A broker has added it: the handlers refuse or replace the values of clients.
-            let grant = value.as_deref().map(|it| it.strip_prefix(Grant::TAKEOVER).unwrap_or(it));
+            let grant =
+                value.as_deref().map(|text| text.strip_prefix(Grant::TAKEOVER).unwrap_or(text));
             return Ok(grant.map(Arc::from));
         }
         alter::apply(settings.layers(), target, key, *operation, current, value.as_deref())
@@ -58,15 +56,16 @@ impl ConfigRules for Rows {
 
     /// Writing an unchanged value leaves its grant alone, because tools send back the values that
     /// they have read.
-    fn pinned_by(&self, held: &ConfigValues, set: &[(&str, &str)]) -> Vec<&'static str> {
-        let new = |key: &str| set.iter().find(|it| it.0 == key).map(|it| it.1);
+    fn pinned_by(&self, current: &ConfigValues, set: &[(&str, &str)]) -> Vec<&'static str> {
+        let new = |key: &str| set.iter().find(|(name, _)| *name == key).map(|(_, value)| *value);
         let is_pinned = |key: &DelegatingKey| {
-            let is_unchanged = held
+            let is_unchanged = current
                 .get(key.name)
                 .zip(new(key.name))
                 .is_some_and(|(old, new)| key.is_same(old, new));
-            let is_taken_over = new(key.grant).is_some_and(|it| it.starts_with(Grant::TAKEOVER));
-            is_unchanged && held.contains_key(key.grant) && !is_taken_over
+            let is_taken_over =
+                new(key.grant).is_some_and(|value| value.starts_with(Grant::TAKEOVER));
+            is_unchanged && current.contains_key(key.grant) && !is_taken_over
         };
         DelegatingKey::ALL.into_iter().filter(is_pinned).map(|key| key.grant).collect()
     }

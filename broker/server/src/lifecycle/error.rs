@@ -25,7 +25,7 @@ pub enum StartError {
          with empty directories. The partitions are unchanged. See \"Troubleshooting\" in docs/migrating/adoption.md"
     )]
     NotAdopted,
-    /// This node was restored from a backup, but its cluster was founded with other metadata.
+    /// This node was restored from a backup, but its cluster was bootstrapped with other metadata.
     #[error(
         "the cluster does not come from the restore of this node: its controllers were not restored, used another backup or other \
          options, or have lost other records. The partitions are unchanged. Empty the directories of the nodes that differ, and run the \

@@ -9,41 +9,42 @@ use crate::telemetry::Metrics;
 pub(super) fn count(me: NodeId, before: &Image, now: &Image, diff: &Diff, metrics: &Metrics) {
     for topic in &diff.topics {
         let TopicDiff::Changed { id, partitions, .. } = topic else { continue };
-        let [was, is] = [before, now].map(|image| image.topics().by_id(*id));
+        let [old, new] = [before, now].map(|image| image.topics().by_id(*id));
         for index in partitions {
-            let both = was.and_then(|was| was.partition(*index));
-            let both = both.zip(is.and_then(|is| is.partition(*index)));
-            if let Some((was, is)) = both.filter(|(_, is)| is.leader == Some(me)) {
-                count_one(me, was, is, metrics);
+            let both = old.and_then(|old| old.partition(*index));
+            let both = both.zip(new.and_then(|new| new.partition(*index)));
+            if let Some((old, new)) = both.filter(|(_, new)| new.leader == Some(me)) {
+                count_one(me, old, new, metrics);
             }
         }
     }
 }
 
-fn count_one(me: NodeId, was: &Partition, is: &Partition, metrics: &Metrics) {
+fn count_one(me: NodeId, old: &Partition, new: &Partition, metrics: &Metrics) {
     let lacks = |one: &Partition, other: &Partition| {
         other.isr.iter().any(|replica| !one.isr.contains(replica))
     };
     let totals = &metrics.totals;
-    if lacks(is, was) {
+    if lacks(new, old) {
         totals.isr_shrinks.increment();
     }
-    if lacks(was, is) {
+    if lacks(old, new) {
         totals.isr_expands.increment();
     }
-    if is_unclean(me, was, is) {
+    if is_unclean(me, old, new) {
         totals.unclean_elections.increment();
     }
 }
 
 /// Returns whether `leader` won an unclean election between two states of a partition. There may be
 /// other changes between them.
-fn is_unclean(leader: NodeId, was: &Partition, is: &Partition) -> bool {
-    let was_complete = was.isr.contains(&leader) || was.eligible.contains(&leader);
+fn is_unclean(leader: NodeId, old: &Partition, new: &Partition) -> bool {
+    let was_complete = old.isr.contains(&leader) || old.eligible.contains(&leader);
     // An unclean election follows an epoch without a leader. Without that epoch, the replica has
     // caught up and taken over in one step, as at the end of a reassignment.
-    let was_leaderless = was.leader.is_none() || is.leader_epoch.get() - was.leader_epoch.get() > 1;
-    !was_complete && was_leaderless && *is.isr == [leader]
+    let was_leaderless =
+        old.leader.is_none() || new.leader_epoch.get() - old.leader_epoch.get() > 1;
+    !was_complete && was_leaderless && *new.isr == [leader]
 }
 
 #[cfg(test)]
@@ -69,8 +70,8 @@ mod tests {
 
     #[test]
     fn an_election_is_unclean_only_if_the_new_leader_may_lack_records() {
-        let is = partition(Some(2), 5, &[2], &[]);
-        for (case, was, expected) in [
+        let new = partition(Some(2), 5, &[2], &[]);
+        for (case, old, expected) in [
             ("out of sync", partition(None, 4, &[1], &[]), true),
             ("every replica was lost", partition(None, 4, &[], &[]), true),
             ("the epoch without a leader was skipped", partition(Some(1), 3, &[1], &[]), true),
@@ -78,7 +79,7 @@ mod tests {
             ("eligible", partition(None, 4, &[1], &[2]), false),
             ("a reassignment has completed", partition(Some(1), 4, &[1], &[]), false),
         ] {
-            assert_eq!(is_unclean(NodeId(2), &was, &is), expected, "{case}");
+            assert_eq!(is_unclean(NodeId(2), &old, &new), expected, "{case}");
         }
     }
 }

@@ -139,7 +139,7 @@ pub fn serve_clients(
     // If clients have no listener of their own, brokers share all limits with them.
     let is_inter_broker = !others.is_empty();
     let accept_delay =
-        if is_inter_broker { at_once() } else { Arc::clone(&resources.accept_delay) };
+        if is_inter_broker { no_delay() } else { Arc::clone(&resources.accept_delay) };
     let mut listeners = serve(&resources, &handlers, others, shutdown, tasks, clock);
     let resources = SharedResources { accept_delay, is_inter_broker, ..resources };
     listeners.extend(serve(&resources, &handlers, own, shutdown, tasks, clock));
@@ -179,7 +179,7 @@ fn serve(
             tls,
             auth,
             connections_max: Arc::new(move || limits().connections),
-            accept_delay: within_rate(
+            accept_delay: with_listener_rate(
                 Arc::clone(&shared.accept_delay),
                 move || rate().connection_rate,
                 clock,
@@ -201,12 +201,12 @@ fn current_limits(
         let settings = settings.load();
         let found =
             settings.broker().cluster.listeners.iter().find(|listener| listener.name == name);
-        found.map_or(at_start, |it| it.limits)
+        found.map_or(at_start, |listener| listener.limits)
     }
 }
 
 /// Adds a listener's own rate, in connections per second, to the limit that it shares with others.
-fn within_rate(
+fn with_listener_rate(
     shared: AcceptDelay,
     rate: impl Fn() -> Option<u32> + Send + Sync + 'static,
     clock: Clock,
@@ -221,7 +221,7 @@ fn within_rate(
 }
 
 /// Returns a connection rate limit that never delays.
-fn at_once() -> AcceptDelay {
+fn no_delay() -> AcceptDelay {
     Arc::new(|_| Some(Duration::ZERO))
 }
 
@@ -378,7 +378,7 @@ impl SharedResources {
         };
         let logins = MemoryPools::new(LOGINS_BYTES, Arc::clone(metrics));
         let scheduler = FairScheduler::for_runtime();
-        let accept_delay = at_once();
+        let accept_delay = no_delay();
         Self {
             settings: Arc::clone(settings),
             metrics: Arc::clone(metrics),

@@ -21,7 +21,7 @@ use tracing::{error, warn};
 use super::error::StartError;
 use super::heartbeats::register_again;
 use super::reconciler::Reconciler;
-use super::registration::AGAIN;
+use super::registration::RETRY_BACKOFF;
 use crate::Broker;
 
 /// The maximum number of partitions that a log message names.
@@ -38,11 +38,11 @@ impl Reconciler {
         let image = self.broker.image();
         let mut lost = Vec::new();
         for topic in image.topics().iter() {
-            for (partition, known) in topic.numbered() {
-                let counts =
-                    known.isr.contains(&broker.node.id) || known.eligible.contains(&broker.node.id);
+            for (partition, metadata) in topic.numbered() {
+                let is_assumed_complete = metadata.isr.contains(&broker.node.id)
+                    || metadata.eligible.contains(&broker.node.id);
                 let id = TopicPartition { topic: topic.name.clone(), partition };
-                if counts && self.has_lost(&id, topic.id, partition) {
+                if is_assumed_complete && self.has_lost(&id, topic.id, partition) {
                     lost.push((id, topic.id));
                 }
             }
@@ -50,6 +50,7 @@ impl Reconciler {
         lost
     }
 
+    /// Returns whether the logs on disk show that a replica has lost acknowledged records.
     fn has_lost(&self, id: &TopicPartition, topic: TopicId, index: PartitionIndex) -> bool {
         let dirs = &self.broker.partitions.dirs;
         let local = self.local.topics.get(&id.topic);
@@ -57,12 +58,9 @@ impl Reconciler {
         if local.is_none_or(|local| local.topic_id != topic) {
             // The log may be in the trash. If it is not, the loss is reported before another log is
             // created.
-            if self
-                .broker
-                .image()
-                .trash()
-                .restored(topic)
-                .is_some_and(|it| index.get() < it.partitions)
+            let image = self.broker.image();
+            if let Some(restored) = image.trash().restored(topic)
+                && index.get() < restored.partitions
             {
                 return false;
             }
@@ -70,12 +68,12 @@ impl Reconciler {
             // over from a deleted topic with the same name, the checkpoint entry refers to that
             // topic.
             let is_listed = dirs.iter().any(|dir| dir.lists(id));
-            return !dirs.are_intact() || is_listed && local.is_none();
+            return !dirs.are_intact() || (is_listed && local.is_none());
         }
         match self.hosted_of(id, topic) {
             Some(hosted) => {
-                let is_cut = hosted.lock().is_ok_and(|held| held.log().lost().is_some());
-                is_cut || dirs[hosted.log_dir()].is_outdated()
+                let has_gap = hosted.lock().is_ok_and(|partition| partition.log().lost().is_some());
+                has_gap || dirs[hosted.log_dir()].is_outdated()
             }
             // A log that cannot be opened may still be complete.
             None => dirs.dir_of_unopened(id).is_some_and(|log_dir| dirs[log_dir].is_outdated()),
@@ -96,10 +94,12 @@ pub(super) async fn report(
             report_losses(broker, registration, &lost).await?;
         }
     }
+    // Only now may the evidence of an outdated log dir be overwritten. After an earlier crash, the
+    // next start finds the same losses.
     let process = *process;
-    let settled =
+    let marked =
         broker.blocking(move |broker| broker.partitions.dirs.mark_dirs_current(process)).await;
-    Ok(settled.map_err(io::Error::other)??)
+    Ok(marked.map_err(io::Error::other)??)
 }
 
 fn log_losses(lost: &[Replica]) {
@@ -128,7 +128,7 @@ async fn report_losses(
             // An operator has removed this broker since it registered.
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
                 register_again(broker, registration).await;
-                sleep(AGAIN).await;
+                sleep(RETRY_BACKOFF).await;
             }
             Ok(outcome) => return outcome.map_err(StartError::Refused),
             Err(error @ SubmitError::Stopped) => return Err(error.into()),
@@ -136,7 +136,7 @@ async fn report_losses(
             // that takes.
             Err(error) => {
                 warn!(%error, "cannot report the incomplete replicas to the controller; trying again");
-                sleep(AGAIN).await;
+                sleep(RETRY_BACKOFF).await;
             }
         }
     }

@@ -17,6 +17,7 @@ use super::error::StartError;
 use crate::logs::dirs::metadata_dir::{is_same, path};
 use crate::logs::dirs::{LogDirs, LogsError};
 
+/// The open metadata dir, with the files that a first start needs.
 #[derive(Debug)]
 pub(super) struct MetadataDir {
     pub(super) path: PathBuf,
@@ -35,7 +36,7 @@ pub(super) struct MetadataDir {
 
 impl MetadataDir {
     /// Opens the dir at [`path`].
-    pub(super) fn take(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
+    pub(super) fn open(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
         let Platform { disk, random, .. } = platform;
         let log_dirs = &config.cluster.log_dirs;
         // All dirs are checked before the first one is written to.
@@ -83,8 +84,8 @@ impl MetadataDir {
     /// Completes an adoption or a restore, now that the node has the metadata of its cluster.
     ///
     /// A cluster that has none of the adopted topics was created empty, and would make this node
-    /// set all its partitions aside. A restore is identified by its chains of backups: with another
-    /// one, the replicas would have different records at the same offsets.
+    /// set all its partitions aside. A restore is identified by its backup generations: with
+    /// another one, the replicas would have different records at the same offsets.
     pub(super) fn finish_adoption(
         &mut self,
         disk: &AnyDisk,

@@ -1,8 +1,16 @@
-//! Starts a broker, and stops it.
+//! Starts a node, keeps it in line with the metadata, and stops it.
 //!
-//! [`OpenedNode`] opens the log dirs, starts the controller and its Raft log, registers the broker,
-//! opens the partitions that the metadata assigns to it (`reconciler`), and opens the listeners.
-//! The result is a [`crate::Broker`].
+//! | step | function | effect |
+//! |---|---|---|
+//! | 1 | [`OpenedNode::open`] | locks the dirs, and opens the metadata log |
+//! | 2 | [`OpenedNode::join`] | joins the quorum, registers as fenced, recovers the logs |
+//! | 3 | [`listeners::serve_clients`] | accepts clients |
+//! | 4 | [`Node::start_serving`] | waits until the controller has unfenced the broker |
+//! | 5 | [`Node::hand_over`] | moves the leaderships to other brokers |
+//! | 6 | [`Node::stop`] | ends the tasks, and closes the logs cleanly |
+//!
+//! From step 2 until step 6, the `reconciler` applies each change of the metadata, and `heartbeats`
+//! keeps the broker's session with the controller alive.
 
 mod bootstrap;
 mod certificates;
@@ -24,6 +32,7 @@ mod reachability;
 mod reconciler;
 mod reconfigure;
 pub mod registration;
+mod shutdown;
 mod undelete;
 
 pub use bootstrap::BootstrapMetadata;

@@ -15,17 +15,18 @@ use storage::dir::Process;
 use tokio::sync::oneshot;
 use tracing::warn;
 
-use super::config_rules::Rows;
+use super::config_rules::KeyDefinitionRules;
 use super::error::StartError;
 use super::heartbeats;
 use super::lost_replicas;
 use super::metadata_dir::MetadataDir;
 use super::parts::Parts;
 use super::quorum::{
-    NodeIdentity, addresses, check_founding, configured_controllers, founders, join_quorum,
+    NodeIdentity, addresses, check_bootstrap, configured_controllers, initial_voters, join_quorum,
 };
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
+use super::shutdown;
 use crate::Broker;
 use crate::access::{self, audit_writer};
 use crate::api::{BrokerHandle, RecordResources};
@@ -64,10 +65,11 @@ impl OpenedNode {
         controllers_at: Vec<Endpoint>,
     ) -> Result<Self, StartError> {
         let config = Arc::clone(settings.broker());
-        let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
+        let metadata = MetadataDir::open(&platform, &config).map_err(LogsError::from)?;
         if !metadata.has_log {
-            // Open log dirs have a journal, and a restore needs empty ones.
-            Box::pin(check_founding(&platform, &config, &metadata)).await?;
+            // This check precedes the opening of the log dirs, which creates their journals. If it
+            // fails, the dirs stay empty, as a restore requires.
+            Box::pin(check_bootstrap(&platform, &config, &metadata)).await?;
         }
         let logs = LogDirs::open(&platform, &config, metadata.has_log)?;
         audit_writer::check(&config.audit).await.map_err(StartError::Audit)?;
@@ -126,6 +128,7 @@ impl OpenedNode {
         controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
         let image = controller.image();
         let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
+        // This fails for a dir of another cluster, before any of its partitions is touched.
         metadata.join(&mut logs, cluster_id)?;
         metadata.finish_adoption(&platform.disk, &image)?;
         let registration = registration(&controller, &platform, &config, &logs, endpoints);
@@ -134,7 +137,7 @@ impl OpenedNode {
         let has_replicas = has_replicas(&image, registration.id);
         logs.record_siblings(&metadata.path, metadata.separate_id(), process, has_replicas)?;
         // A node that is only a controller has no partitions, so it does not register as a broker.
-        let registration = Some(registration).filter(|_| config.node.process_roles.broker);
+        let registration = config.node.process_roles.broker.then_some(registration);
         let epoch = match &registration {
             Some(registration) => {
                 let session = config.node.broker_session_timeout;
@@ -164,7 +167,7 @@ impl OpenedNode {
         broker_handle.set(&broker);
         let registration = registration.map(|registration| (registration, process));
         let node = Node::open(&broker, metadata, tasks, registration).await;
-        // The flushers hold a reference to the broker, and only end when the queue is closed.
+        // The flushers keep the partitions alive, and end only when the queue is closed.
         node.inspect_err(|_| broker.partitions.flush_queue.close())
     }
 }
@@ -192,13 +195,17 @@ impl Node {
         tasks: Tasks,
         registration: Option<(RegisterBroker, Process)>,
     ) -> Result<Self, StartError> {
+        // Opening and reconciling the logs may request syncs, so the flushers come first.
         let flushers = flushers::start(&broker.partitions, &tasks)?;
         let failed = std::io::Error::other;
         let opened = broker.blocking(|broker| Reconciler::open(Arc::clone(broker))).await;
         let reconciler = opened.map_err(failed)??;
+        // The controller must hear of lost replicas before `catch_up` creates empty logs for them,
+        // and before the heartbeats can unfence this broker.
         if let Some(registration) = &registration {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }
+        // An unverified replica cannot lead, and a single broker must lead from the start.
         replication::ReplicaVerifier::new(&broker.replication).resolve_alone().await;
         probe::start_watchdog(&broker.partitions, &tasks)?;
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
@@ -243,7 +250,7 @@ impl Node {
     #[boxed]
     pub async fn drain_queues(&self) {
         if self.hands_over() {
-            heartbeats::drain_queues(&self.broker).await;
+            shutdown::drain_queues(&self.broker).await;
         }
     }
 
@@ -254,7 +261,7 @@ impl Node {
     pub async fn hand_over(&self) {
         self.drain_queues().await;
         if self.hands_over() {
-            heartbeats::hand_over(&self.broker).await;
+            shutdown::hand_over(&self.broker).await;
         }
     }
 
@@ -287,7 +294,9 @@ impl Node {
     /// Must be called only after the broker has stopped serving clients.
     #[boxed]
     pub async fn stop(self) {
+        // A compaction runs on a blocking thread, which aborting its task would not stop.
         self.broker.partitions.compactions.stop();
+        // The writer of the audit log is one of the tasks, so it must finish before they end.
         if let Some(audit) = &self.broker.access.audit {
             audit.finish().await;
         }
@@ -296,9 +305,11 @@ impl Node {
         // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load
         // another coordinator.
         let _ = broker.blocking(|broker| *broker.partitions.may_change.write() = false).await;
+        // Coordinators append on timers too, so they must end before the logs are closed.
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();
         broker.coordinators.share_states.unload_all();
+        // No sync may be in progress when a log is closed.
         broker.partitions.flush_queue.close();
         for flusher in self.flushers {
             let _ = flusher.await;
@@ -306,6 +317,7 @@ impl Node {
         let all_closed =
             broker.blocking(|broker| broker.partitions.close_logs()).await.unwrap_or(false);
         broker.node.controller.shutdown().await;
+        // The marker of a clean shutdown comes last, and only if every log is durable.
         if all_closed {
             broker.partitions.dirs.close(broker.epoch());
         } else {
@@ -345,19 +357,19 @@ async fn open_controller(
         cluster_id: logs.cluster_id().map(Arc::from),
         snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
         // If other controllers are configured, they all bootstrap the cluster together.
-        founders: founders(config, &identity, metadata.initial.as_ref()),
+        founders: initial_voters(config, &identity, metadata.initial.as_ref()),
         adopted: metadata.adopted.clone(),
         endpoints: identity.endpoints,
         addresses: addresses(config),
         controllers: configured_controllers(config)
             .into_iter()
-            .map(|named| named.endpoints)
+            .map(|controller| controller.endpoints)
             .collect(),
         ..alone
     };
     let controller = controller::Options {
         tokens_per_owner_max: config.delegation.delegation_token_max_per_owner,
-        local: Some(node_id).filter(|_| config.node.process_roles.broker),
+        local: config.node.process_roles.broker.then_some(node_id),
         partitions_default: config.topics.num_partitions,
         replication_factor_default: i16::try_from(config.topics.default_replication_factor)
             .unwrap_or(i16::MAX),
@@ -377,7 +389,7 @@ async fn open_controller(
     };
     let deps = Deps {
         controller: Arc::new(controller),
-        rules: Arc::new(Rows(Arc::clone(settings))),
+        rules: Arc::new(KeyDefinitionRules(Arc::clone(settings))),
         platform: platform.clone(),
         transport: Arc::new(ControllerConnections::new(
             connector("the controllers", config.cluster.to_controllers.as_ref(), platform)?,

@@ -24,29 +24,35 @@ use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::topic::log_config;
 
 /// The number of batches that may create directories in one log dir at once. One more removes them.
-const CREATORS: usize = 4;
+const CREATION_BATCHES_MAX: usize = 4;
 
-/// A log dir, and whether the tasks are removals. Creations wait for those only on a nearly full
-/// disk, which they would otherwise fill faster than the removals free it.
-type Lane = (LogDirId, bool);
+/// A queue of disk tasks. Removals have a queue of their own, so that creations do not wait for
+/// them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct QueueKey {
+    log_dir: LogDirId,
+    is_for_removals: bool,
+}
 
 /// The disk tasks in all their stages.
 #[derive(Debug, Default)]
 pub(super) struct DiskTasks {
     /// The partitions whose task is queued, running, or waiting for a retry.
     pub(super) busy: BTreeSet<TopicPartition>,
-    queued: BTreeMap<Lane, Vec<(TopicPartition, DiskTask)>>,
+    queued: BTreeMap<QueueKey, Vec<(TopicPartition, DiskTask)>>,
     pub(super) running: JoinSet<Vec<Finished>>,
+    /// The tasks that have failed, until the next full pass.
     pub(super) failed: Vec<(TopicPartition, DiskTask)>,
-    threads: BTreeMap<Lane, Arc<Semaphore>>,
-    /// The open logs that no checkpoint may list yet.
-    pub(super) unlisted: BTreeSet<TopicPartition>,
+    /// Limits the batches that run at once in each queue.
+    permits: BTreeMap<QueueKey, Arc<Semaphore>>,
+    /// The open logs that the checkpoints may not list yet. They must not receive records.
+    pub(super) not_checkpointed: BTreeSet<TopicPartition>,
     /// The partitions that this pass has retired.
     pub(super) retired: Vec<Arc<HostedPartition>>,
     /// The partitions whose tasks have ended in this pass.
     ended: Vec<TopicPartition>,
     /// The number of logs that tasks are creating or restoring in each log dir.
-    arriving: BTreeMap<LogDirId, usize>,
+    logs_being_added: BTreeMap<LogDirId, usize>,
 }
 
 impl DiskTasks {
@@ -57,31 +63,41 @@ impl DiskTasks {
 }
 
 impl Reconciler {
+    /// Queues a task, which starts at the end of the pass.
     pub(super) fn queue(&mut self, id: &TopicPartition, log_dir: LogDirId, task: DiskTask) {
         let mut pending = self.broker.partitions.pending_folders.lock();
         let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
         pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
         self.disk_tasks.busy.insert(id.clone());
-        *self.disk_tasks.arriving.entry(log_dir).or_default() += usize::from(task.adds_a_log());
-        let lane = (log_dir, task.is_removal());
-        self.disk_tasks.queued.entry(lane).or_default().push((id.clone(), task));
+        *self.disk_tasks.logs_being_added.entry(log_dir).or_default() +=
+            usize::from(task.adds_a_log());
+        let key = QueueKey { log_dir, is_for_removals: task.is_removal() };
+        self.disk_tasks.queued.entry(key).or_default().push((id.clone(), task));
     }
 
-    /// Starts the tasks of a pass.
+    /// Starts the tasks that a pass has queued, as one batch for each queue.
     pub(super) fn start_tasks(&mut self) {
-        let DiskTasks { busy, queued, running, threads, ended, .. } = &mut self.disk_tasks;
-        for ((log_dir, removes), tasks) in std::mem::take(queued) {
-            let needs_headroom = self.broker.partitions.dirs[log_dir].space.is_nearly_full()
-                && tasks.iter().any(|(_, task)| matches!(task, DiskTask::Create(..)));
-            let lane = (log_dir, removes || needs_headroom);
-            let count = if removes || needs_headroom { 1 } else { CREATORS };
-            let threads = threads.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(count)));
-            let place = (log_dir, Arc::clone(threads));
-            running.spawn(disk_tasks::run(Arc::clone(&self.broker), place, tasks));
+        let DiskTasks { busy, queued, running, permits, ended, .. } = &mut self.disk_tasks;
+        for (mut key, tasks) in std::mem::take(queued) {
+            // On a nearly full disk, creations do wait for the removals. They would otherwise fill
+            // it faster than those free it.
+            if self.broker.partitions.dirs[key.log_dir].space.is_nearly_full()
+                && tasks.iter().any(|(_, task)| matches!(task, DiskTask::Create(..)))
+            {
+                key.is_for_removals = true;
+            }
+            let batches_max = if key.is_for_removals { 1 } else { CREATION_BATCHES_MAX };
+            let semaphore =
+                permits.entry(key).or_insert_with(|| Arc::new(Semaphore::new(batches_max)));
+            let broker = Arc::clone(&self.broker);
+            running.spawn(disk_tasks::run(broker, key.log_dir, Arc::clone(semaphore), tasks));
         }
+        // A partition that got another task in this pass stays pending.
         let mut pending = self.broker.partitions.pending_folders.lock();
-        for id in std::mem::take(ended).iter().filter(|id| !busy.contains(*id)) {
-            pending.remove(id);
+        for id in std::mem::take(ended) {
+            if !busy.contains(&id) {
+                pending.remove(&id);
+            }
         }
     }
 
@@ -90,66 +106,69 @@ impl Reconciler {
     pub(super) fn retry_tasks(&mut self) {
         for (id, task) in std::mem::take(&mut self.disk_tasks.failed) {
             self.disk_tasks.end(&id);
-            let folder = self.broker.partitions.pending_folders.lock().get(&id).copied();
-            if let Some(folder) =
-                folder.filter(|_| task.is_removal() || matches!(task, DiskTask::Restore(..)))
-            {
-                self.queue(&id, folder.log_dir, task);
+            let pending = self.broker.partitions.pending_folders.lock().get(&id).copied();
+            let must_repeat = task.is_removal() || matches!(task, DiskTask::Restore(..));
+            if must_repeat && let Some(pending) = pending {
+                self.queue(&id, pending.log_dir, task);
             }
         }
+    }
+
+    /// Queues the creation of a log, unless its topic was undeleted and has a copy in the trash.
+    pub(super) fn create(&mut self, image: &Image, id: &TopicPartition, topic_id: TopicId) {
+        if self.restore(image, id, topic_id) {
+            return;
+        }
+        let log_dir = self.choose_log_dir(id);
+        let config = log_config(&self.broker.partitions.resolve_topic(image, &id.topic), id, image);
+        self.queue(id, log_dir, DiskTask::Create(topic_id, config));
     }
 
     /// Prefers the dirs that accept records, and then those that are not cordoned. Among these,
     /// chooses the requested dir, or else the one with the fewest partitions. A cordon is no reason
     /// to fail, because the replica is already assigned to this broker.
-    pub(super) fn create(&mut self, image: &Image, id: &TopicPartition, topic_id: TopicId) {
-        if self.restore(image, id, topic_id) {
-            return;
-        }
+    fn choose_log_dir(&self, id: &TopicPartition) -> LogDirId {
         let partitions = &self.broker.partitions;
-        let mut loads = partitions.by_dir.counts().to_vec();
-        for (dir, count) in &self.disk_tasks.arriving {
-            loads[dir.index()] += count;
+        let mut log_counts = partitions.by_dir.counts().to_vec();
+        for (dir, count) in &self.disk_tasks.logs_being_added {
+            log_counts[dir.index()] += count;
         }
         for dir in partitions.dirs.unopened_dirs().iter() {
-            loads[dir.index()] += 1;
+            log_counts[dir.index()] += 1;
         }
         let requested = partitions.moves.take_preference(id);
         let rank = |&dir: &LogDirId| {
-            let is_other = requested != Some(dir);
-            (
-                partitions.dirs[dir].condition(),
-                partitions.is_cordoned(dir),
-                is_other,
-                loads[dir.index()],
-            )
+            let condition = partitions.dirs[dir].condition();
+            let is_unrequested = requested != Some(dir);
+            (condition, partitions.is_cordoned(dir), is_unrequested, log_counts[dir.index()])
         };
-        let log_dir = partitions.dirs.ids().min_by_key(rank).expect("a broker has a log dir");
-        let config = log_config(&self.broker.partitions.resolve_topic(image, &id.topic), id, image);
-        self.queue(id, log_dir, DiskTask::Create(topic_id, config));
+        partitions.dirs.ids().min_by_key(rank).expect("a broker has a log dir")
     }
 
-    /// Takes a partition out of service, and queues the removal of its directory.
+    /// Takes a partition out of service, and queues the removal of its directory. The partition
+    /// leaves the registry at the end of the pass.
     pub(super) fn remove(
         &mut self,
         image: &Image,
         id: &TopicPartition,
         topic_id: TopicId,
-        how: RetireReason,
+        reason: RetireReason,
     ) {
         if let Some(hosted) = self.hosted_of(id, topic_id) {
+            // From here on, no request and no fetcher can use the partition.
             hosted.retire();
             self.broker.partitions.following.forget(&hosted);
             self.disk_tasks.retired.push(Arc::clone(&hosted));
             self.broker.partitions.retired.lock().insert(id.clone(), Arc::clone(&hosted));
             let log_dir = hosted.log_dir();
-            let task = self.removal(image, (id, topic_id), Some(hosted), how);
+            let task = self.removal(image, (id, topic_id), Some(hosted), reason);
             self.queue(id, log_dir, task);
         } else if let Some(log_dir) = self.broker.partitions.dirs.dir_of_unopened(id) {
-            let task = self.removal(image, (id, topic_id), None, how);
+            let task = self.removal(image, (id, topic_id), None, reason);
             self.queue(id, log_dir, task);
         }
-        self.disk_tasks.unlisted.remove(id);
+        self.disk_tasks.not_checkpointed.remove(id);
+        // The next plan no longer sees the partition. If the removal fails, `retry_tasks` repeats it.
         if let Some(topic) = self.local.topics.get_mut(&id.topic) {
             topic.partitions.remove(&id.partition);
             if topic.partitions.is_empty() {
@@ -163,14 +182,19 @@ impl Reconciler {
     pub(super) fn finish_tasks(&mut self, image: &Image, finished: Vec<Finished>) {
         let mut created = Vec::new();
         for Finished { id, task, queued_in, outcome } in finished {
-            *self.disk_tasks.arriving.entry(queued_in).or_default() -=
-                usize::from(task.adds_a_log());
-            let Ok(log) = outcome.inspect_err(|error| self.record_failure(&id, error)) else {
-                self.disk_tasks.failed.push((id, task));
-                continue;
+            let being_added = self.disk_tasks.logs_being_added.entry(queued_in).or_default();
+            *being_added -= usize::from(task.adds_a_log());
+            let new_log = match outcome {
+                Ok(new_log) => new_log,
+                // The partition stays busy, so that no other action overtakes the retry.
+                Err(error) => {
+                    self.record_failure(&id, &error);
+                    self.disk_tasks.failed.push((id, task));
+                    continue;
+                }
             };
             self.disk_tasks.end(&id);
-            self.disk_tasks.unlisted.remove(&id);
+            self.disk_tasks.not_checkpointed.remove(&id);
             let (topic_id, restored) = match task {
                 DiskTask::Create(topic_id, _) => (topic_id, None),
                 DiskTask::Restore(copy, _) => (copy.log.topic_id, Some(copy.log)),
@@ -178,20 +202,29 @@ impl Reconciler {
                     self.trash.trashing.remove(&(trashing.topic_id, id.partition));
                     continue;
                 }
-                DiskTask::List | DiskTask::Remove(..) => continue,
+                DiskTask::AddToCheckpoints | DiskTask::Remove(..) => continue,
             };
-            let Some((log_dir, mut log)) = log else { continue };
-            // If the topic has gone to the trash meanwhile, the next plan moves the log there.
-            if image.topics().by_id(topic_id).is_none() && image.trash().get(topic_id).is_none() {
+            let Some((log_dir, mut log)) = new_log else { continue };
+
+            // The topic may have been deleted while the task ran. If it is still in the trash, the
+            // log is hosted, and the next plan moves it there.
+            let is_gone_for_good =
+                image.topics().by_id(topic_id).is_none() && image.trash().get(topic_id).is_none();
+            if is_gone_for_good {
                 self.queue(&id, log_dir, DiskTask::Remove(None, RetireReason::Delete));
                 continue;
             }
+            // Its configuration may have changed too.
             let config = self.broker.partitions.resolve_topic(image, &id.topic);
             log.set_config(log_config(&config, &id, image));
-            let unverified_reason = restored.as_ref().map(|_| why_unverified(&log));
-            let partition = Partition::new(id, topic_id, log);
-            let partition = partition
-                .with_high_watermark(restored.map_or(Offset::ZERO, |log| log.high_watermark));
+            let mut unverified_reason = None;
+            let mut high_watermark = Offset::ZERO;
+            if let Some(restored) = restored {
+                // The files may have been damaged while they were in the trash.
+                unverified_reason = Some(why_unverified(&log));
+                high_watermark = restored.high_watermark;
+            }
+            let partition = Partition::new(id, topic_id, log).with_high_watermark(high_watermark);
             created.push(self.host(image, partition, log_dir, unverified_reason));
         }
         self.add_to_registry(image, &created);
@@ -200,7 +233,7 @@ impl Reconciler {
     /// Adds open logs to the registry, all at once.
     pub(super) fn add_to_registry(&self, image: &Image, hosted: &[Arc<HostedPartition>]) {
         let Partitions { dirs, registry, events, .. } = &*self.broker.partitions;
-        // A sweep of the checkpoints must see a log as either hosted or unopened, or it would
+        // A rewrite of the checkpoints must see a log as either hosted or unopened, or it would
         // remove its offsets.
         let unopened = || hosted.iter().filter(|hosted| dirs.is_unopened(&hosted.id));
         let ids: BTreeSet<_> = unopened().map(|hosted| hosted.log_dir()).collect();
@@ -222,11 +255,13 @@ impl Reconciler {
         }
     }
 
+    /// Logs the first failure of a partition's task, and has the controller told about it.
     fn record_failure(&self, id: &TopicPartition, why: &std::io::Error) {
         let partitions = &self.broker.partitions;
-        if let Some(folder) = partitions.pending_folders.lock().get_mut(id)
-            && !std::mem::replace(&mut folder.has_failed, true)
+        if let Some(pending) = partitions.pending_folders.lock().get_mut(id)
+            && !pending.has_failed
         {
+            pending.has_failed = true;
             error!(partition = %id, %why, "cannot apply a metadata change; retrying every few seconds");
             partitions.events.conditions_changed.notify_one();
         }
@@ -241,6 +276,7 @@ impl Reconciler {
         })
     }
 
+    /// Records a new or restored log as idle. The next plan gives it its role.
     fn host(
         &mut self,
         image: &Image,
@@ -250,7 +286,7 @@ impl Reconciler {
     ) -> Arc<HostedPartition> {
         let id = partition.id().clone();
         let topic_id = partition.topic_id();
-        self.disk_tasks.unlisted.insert(id.clone());
+        self.disk_tasks.not_checkpointed.insert(id.clone());
         let topic = self.local_topic(image, &id.topic);
         let role = Role::Idle { epoch: LeaderEpoch::NONE };
         let origin = Origin::Assigned;
@@ -260,10 +296,10 @@ impl Reconciler {
         // A log that is missing at a start may have been mistaken for a deleted topic's, because
         // its topic id was damaged.
         let is_starting = !image.brokers().is_active(self.broker.node.id);
-        if let Some(unverified_reason) =
-            unverified_reason.or(is_starting.then_some(UnverifiedReason::Crash))
-        {
-            partitions.set_unverified_reason(&hosted, Some(unverified_reason));
+        if unverified_reason.is_some() {
+            partitions.set_unverified_reason(&hosted, unverified_reason);
+        } else if is_starting {
+            partitions.set_unverified_reason(&hosted, Some(UnverifiedReason::Crash));
         }
         hosted
     }

@@ -22,31 +22,31 @@ pub(super) async fn join_quorum(
     platform: &Platform,
     tasks: &Tasks,
 ) -> Result<(), StartError> {
-    let arrival = arrival(config, initial);
-    if arrival.controllers.is_empty() {
+    let options = join_options(config, initial);
+    if options.controllers.is_empty() {
         return Ok(());
     }
-    let arrival = Arc::new(arrival);
+    let options = Arc::new(options);
     // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead.
     // Both tasks end with the `RaftHost`.
     if !config.node.process_roles.controller {
         let controller = Arc::clone(controller);
-        let arrival = Arc::clone(&arrival);
-        let fetch = async move { controller.fetch_relayed_messages(&arrival).await };
+        let options = Arc::clone(&options);
+        let fetch = async move { controller.fetch_relayed_messages(&options).await };
         tokio::spawn(tasks.supervise_critical("the fetching of metadata", fetch));
     }
     let platform = platform.clone();
-    let objection =
+    let bootstrap_refusal =
         async move { EarlierData::find(&platform).await.as_ref().map(EarlierData::refusal) };
-    controller.join_quorum(&arrival, Box::pin(objection)).await?;
+    controller.join_quorum(&options, Box::pin(bootstrap_refusal)).await?;
     let controller = Arc::clone(controller);
-    let maintain = async move { controller.maintain_membership(&arrival).await };
+    let maintain = async move { controller.maintain_membership(&options).await };
     tokio::spawn(tasks.supervise_critical("the membership in the quorum", maintain));
     Ok(())
 }
 
 /// Returns the options for joining the cluster, according to the configuration.
-fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinOptions {
+fn join_options(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinOptions {
     let BrokerConfig { cluster, controller, node, .. } = config;
     let joins = !cluster.voters.is_empty() || controller.controller_quorum_auto_join_enable;
     let is_controller = node.process_roles.controller;
@@ -70,7 +70,7 @@ pub fn configured_controllers(config: &BrokerConfig) -> Vec<ConfiguredController
 
 /// Returns the controllers with which this node bootstraps a new cluster directly. If there are
 /// none, it [asks to join](join_quorum).
-pub(super) fn founders(
+pub(super) fn initial_voters(
     config: &BrokerConfig,
     identity: &NodeIdentity,
     initial: Option<&InitialControllers>,
@@ -101,25 +101,25 @@ fn is_alone(config: &BrokerConfig) -> bool {
     config.cluster.voters.is_empty() && config.cluster.bootstrap.is_empty()
 }
 
-/// Refuses a node without a log that would be one of the [`founders`] of a cluster, although the
-/// store has backups.
-pub(super) async fn check_founding(
+/// Refuses a node without a log that would be one of the [`initial_voters`] of a cluster, although
+/// the store has backups.
+pub(super) async fn check_bootstrap(
     platform: &Platform,
     config: &BrokerConfig,
     metadata: &MetadataDir,
 ) -> Result<(), StartError> {
-    let founders = match &metadata.initial {
+    let initial_voters = match &metadata.initial {
         Some(InitialControllers::Standalone) => 1,
         Some(InitialControllers::Others) => 0,
         Some(InitialControllers::These(these)) => these.len(),
         None => usize::from(is_alone(config)),
     };
-    if founders == 0 {
+    if initial_voters == 0 {
         return Ok(());
     }
     let Some(earlier) = EarlierData::find(platform).await else { return Ok(()) };
     // One of several controllers may have been formatted again, and finds the others running.
-    if founders > 1
+    if initial_voters > 1
         && let EarlierData::Backups(cluster_id) = &earlier
         && cluster_of(&platform.disk, &metadata.path).is_some_and(|id| id.as_str() == cluster_id)
     {
@@ -137,8 +137,8 @@ pub(super) struct NodeIdentity {
 
 /// Returns the endpoints of the controllers that are configured with an id.
 pub(super) fn addresses(config: &BrokerConfig) -> BTreeMap<NodeId, Arc<[Endpoint]>> {
-    let named = config.cluster.voters.iter();
-    named.map(|voter| (voter.id, endpoint(config, &voter.address))).collect()
+    let voters = config.cluster.voters.iter();
+    voters.map(|voter| (voter.id, endpoint(config, &voter.address))).collect()
 }
 
 /// Returns the endpoint of a controller, on the listener that is configured for controllers.

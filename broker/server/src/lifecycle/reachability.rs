@@ -2,8 +2,9 @@
 //! the controller.
 //!
 //! Each broker is probed once per heartbeat interval, and reported after half a session timeout
-//! without a response. In a large cluster, the brokers take turns while all of them respond. A
-//! report always rests on probes of all: the controller ignores one that names most.
+//! without a response. In a large cluster, only a rotating sample is probed while all brokers
+//! respond. A report is always based on probes of all brokers, because the controller ignores a
+//! report that names most of them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use crate::Broker;
 use crate::peers::failures::Symptom;
 
 /// The number of brokers that are probed in one interval while all respond.
-const SAMPLE: usize = 6;
+const SAMPLE_SIZE: usize = 6;
 
 /// A broker, and its broker epoch.
 type Peer = (NodeId, i64);
@@ -37,7 +38,8 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let others = image.brokers().active().filter(|other| other.id != id);
         let others: Vec<_> = others.map(|other| (other.id, other.epoch)).collect();
         let has_reached = |&(id, epoch): &Peer| broker.node.peers.has_reached(id, epoch);
-        if others.len() > SAMPLE && failing_since.is_empty() && others.iter().all(has_reached) {
+        if others.len() > SAMPLE_SIZE && failing_since.is_empty() && others.iter().all(has_reached)
+        {
             let sample = next_sample(&others, &mut last_sampled);
             if probe(&broker, &sample).await.iter().all(Option::is_none) {
                 continue;
@@ -82,7 +84,7 @@ async fn probe(broker: &Broker, peers: &[Peer]) -> Vec<Option<client::Error>> {
 /// sorted.
 fn next_sample(others: &[Peer], last: &mut NodeId) -> Vec<Peer> {
     let (earlier, later) = others.split_at(others.partition_point(|(id, _)| *id <= *last));
-    let sample: Vec<_> = later.iter().chain(earlier).take(SAMPLE).copied().collect();
+    let sample: Vec<_> = later.iter().chain(earlier).take(SAMPLE_SIZE).copied().collect();
     *last = sample.last().map_or(*last, |(id, _)| *id);
     sample
 }
@@ -92,10 +94,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_begin_after_this_broker_and_cover_all_others_in_turn() {
+    fn samples_begin_after_this_broker_and_cover_all_others_in_rotation() {
         let others: Vec<Peer> = (1..=10).filter(|id| *id != 3).map(|id| (NodeId(id), 0)).collect();
         let mut last = NodeId(3);
-        let mut next = || Vec::from_iter(next_sample(&others, &mut last).iter().map(|it| it.0));
+        let mut next = || Vec::from_iter(next_sample(&others, &mut last).iter().map(|peer| peer.0));
         assert_eq!(next(), [4, 5, 6, 7, 8, 9].map(NodeId));
         assert_eq!(next(), [10, 1, 2, 4, 5, 6].map(NodeId));
     }

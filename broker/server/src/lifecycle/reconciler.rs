@@ -1,9 +1,16 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
-//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one
-//! after the other. Actions that need a disk [run in the background](super::partition_dirs). A failure is
-//! logged and retried by a later pass. Partitions on a hung disk are left for later too, and do not
-//! delay the others. Only the reconciler adds partitions to the registry and removes them.
+//! It is a level-triggered control loop, like a controller in Kubernetes. Each *pass* takes the
+//! latest image, asks [`reconcile`] for the actions that lead from the local state to it, and
+//! performs them in order. Only the reconciler adds partitions to the registry and removes them.
+//!
+//! - Actions that need a disk [run in the background](super::partition_dirs). The other actions
+//!   for that partition are skipped, and planned again when the task has ended.
+//! - A failed action leaves the local state unchanged, so a later pass plans it again. Partitions
+//!   on a hung disk therefore do not delay the others.
+//! - A partition's files are deleted only if the metadata has assigned it to this broker before.
+//!   A directory that was merely found at startup is set aside. The logs of a deleted topic move
+//!   to [the trash](super::undelete) first.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +23,9 @@ use engine::partition::Leadership;
 use engine::reconcile::{self, Action, CoordinatorKind, Local, Origin, Role};
 use platform::propagate_panic;
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
+use protocol::ids::{
+    LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition,
+};
 use storage::dir::RetireReason;
 use tokio::task::JoinError;
 use tracing::error;
@@ -29,11 +38,12 @@ use crate::Broker;
 use crate::logs::hosted::{HostedPartition, PartitionGuard};
 
 /// The delay after a failure before everything is checked again.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct Reconciler {
     pub(super) broker: Arc<Broker>,
+    /// The partitions, roles, configurations and coordinators that this broker has now.
     pub(super) local: Local,
     /// The image that `local` reflects, apart from actions that have failed or wait.
     image: Arc<Image>,
@@ -43,17 +53,17 @@ pub(super) struct Reconciler {
     pub(super) disk_tasks: DiskTasks,
     pub(super) trash: TrashState,
     /// The earliest time at which to retry the logs that could not be opened.
-    pub(super) open_again_at: Instant,
+    pub(super) reopen_at: Instant,
     /// True if the last change of the broker's settings has not reached every log.
-    pub(super) is_half_configured: bool,
+    pub(super) is_partly_configured: bool,
 }
 
 /// The reason for a pass.
-enum Cause {
+enum Trigger {
     /// The metadata has changed, or verifications or these tasks have ended.
     Progress(Vec<Finished>),
-    /// Everything must be checked.
-    Review,
+    /// All topics must be planned: at startup, or to retry failures.
+    FullCheck,
 }
 
 impl Reconciler {
@@ -67,8 +77,8 @@ impl Reconciler {
             failures: BTreeMap::new(),
             disk_tasks: DiskTasks::default(),
             trash: TrashState::default(),
-            open_again_at: Instant::default(),
-            is_half_configured: false,
+            reopen_at: Instant::default(),
+            is_partly_configured: false,
         };
         reconciler.open_logs(&reconciler.broker.image(), &found.logs);
         let dirs = &reconciler.broker.partitions.dirs;
@@ -84,9 +94,9 @@ impl Reconciler {
     /// Performs all actions needed to match the current image.
     pub(super) async fn catch_up(mut self) -> Result<Self, JoinError> {
         self.image = self.broker.image();
-        self = self.pass(Cause::Review).await?;
+        self = self.pass(Trigger::FullCheck).await?;
         while let Some(finished) = self.disk_tasks.running.join_next().await {
-            self = self.pass(Cause::Progress(finished?)).await?;
+            self = self.pass(Trigger::Progress(finished?)).await?;
         }
         Ok(self)
     }
@@ -102,21 +112,22 @@ impl Reconciler {
     async fn follow_images(mut self) -> Result<(), JoinError> {
         let broker = Arc::clone(&self.broker);
         let mut images = broker.node.controller.subscribe();
-        let mut retry = tokio::time::interval(RETRY);
+        let mut retry = tokio::time::interval(RETRY_INTERVAL);
         loop {
             let had_failures = !self.failures.is_empty() || !self.disk_tasks.failed.is_empty();
-            let cause = tokio::select! {
+            let trigger = tokio::select! {
                 biased;
-                _ = retry.tick(), if had_failures => Cause::Review,
-                Some(finished) = self.disk_tasks.running.join_next() => Cause::Progress(finished?),
-                () = broker.partitions.events.verification_ended.notified() => Cause::Progress(Vec::new()),
+                _ = retry.tick(), if had_failures => Trigger::FullCheck,
+                Some(finished) = self.disk_tasks.running.join_next() => Trigger::Progress(finished?),
+                () = broker.partitions.events.verification_ended.notified() => Trigger::Progress(Vec::new()),
                 changed = images.changed() => match changed {
-                    Ok(()) => Cause::Progress(Vec::new()),
+                    Ok(()) => Trigger::Progress(Vec::new()),
                     Err(_) => return Ok(()),
                 },
             };
-            let restarts_timer = !had_failures || matches!(cause, Cause::Review);
-            self = self.pass(cause).await?;
+            // Other passes must not postpone a pending retry, or steady changes would starve it.
+            let restarts_timer = !had_failures || matches!(trigger, Trigger::FullCheck);
+            self = self.pass(trigger).await?;
             if restarts_timer {
                 retry.reset();
             }
@@ -125,7 +136,7 @@ impl Reconciler {
 
     /// Brings the broker in line with the current image, on a thread that may block. Does nothing
     /// once the broker stops.
-    async fn pass(mut self, cause: Cause) -> Result<Self, JoinError> {
+    async fn pass(mut self, trigger: Trigger) -> Result<Self, JoinError> {
         let broker = Arc::clone(&self.broker);
         let image = self.broker.image();
         let diff = Diff::between(&self.image, &image);
@@ -138,9 +149,10 @@ impl Reconciler {
         );
         let have_brokers_changed = !diff.brokers.is_empty();
         let work = move |broker: &Arc<Broker>| {
+            // The lock is held throughout, so that a shutdown waits for the pass.
             let may_change = broker.partitions.may_change.read();
             if *may_change {
-                let actions = self.plan(&image, diff, cause);
+                let actions = self.plan(&image, diff, trigger);
                 self.perform(&image, actions);
                 self.image = image;
             }
@@ -148,83 +160,96 @@ impl Reconciler {
         };
         let mut this = broker.blocking(work).await?;
         this.start_tasks();
+        // A broker that was fenced or unfenced may have to leave or join any ISR.
         if have_brokers_changed {
             broker.replication.isr_candidates.add_all(broker.partitions.registry.partitions());
         }
         Ok(this)
     }
 
-    fn plan(&mut self, image: &Image, mut diff: Diff, cause: Cause) -> Vec<Action> {
-        let is_review = matches!(cause, Cause::Review);
-        let resized = self.resized(image, &diff);
-        let trusted = std::mem::take(&mut *self.broker.partitions.events.trusted.lock());
-        diff.topics.extend(trusted.iter().map(|id| revisit(&id.topic)));
-        diff.topics.extend(self.failures.values().flatten().map(revisit));
-        match cause {
-            Cause::Review => self.retry_tasks(),
-            Cause::Progress(finished) => {
+    /// Records the results of the background work, and returns the actions that are needed now.
+    fn plan(&mut self, image: &Image, mut diff: Diff, trigger: Trigger) -> Vec<Action> {
+        let is_full_check = matches!(trigger, Trigger::FullCheck);
+        let reconfigurations = self.reconfigure_grown_topics(image, &diff);
+
+        // Some topics have not changed in the metadata, but have actions that were left for later.
+        let verified = std::mem::take(&mut *self.broker.partitions.events.trusted.lock());
+        for id in &verified {
+            diff.topics.push(replan(&id.topic));
+        }
+        for topic in self.failures.values().flatten() {
+            diff.topics.push(replan(topic));
+        }
+        match trigger {
+            Trigger::FullCheck => self.retry_tasks(),
+            Trigger::Progress(finished) => {
                 for Finished { id, task, .. } in &finished {
                     // An undeleted topic may be waiting for this log under another name.
-                    let renamed = match task {
-                        DiskTask::Trash(trashing) => image.topics().by_id(trashing.topic_id),
-                        _ => None,
-                    };
-                    let names = renamed.map(|topic| &topic.name).into_iter().chain([&id.topic]);
-                    diff.topics.extend(names.map(revisit));
+                    if let DiskTask::Trash(trashing) = task
+                        && let Some(renamed) = image.topics().by_id(trashing.topic_id)
+                    {
+                        diff.topics.push(replan(&renamed.name));
+                    }
+                    diff.topics.push(replan(&id.topic));
                 }
                 self.finish_tasks(image, finished);
             }
         }
+        // The actions for a log that could not be opened fail in every pass.
         if !self.failures.is_empty() {
-            self.open_again(image);
+            self.retry_unopened(image);
         }
-        let mut actions = if is_review {
+
+        let mut actions = if is_full_check {
             reconcile::plan(self.broker.node.id, &self.local, image)
         } else {
             reconcile::plan_changed(self.broker.node.id, &self.local, image, &diff)
         };
-        actions.extend(resized);
+        actions.extend(reconfigurations);
         actions
     }
 
-    /// Configures the topics that have got more partitions, because the size of their segments may
-    /// depend on that number.
-    fn resized(&self, image: &Image, diff: &Diff) -> Vec<Action> {
-        let resized = |diff: &TopicDiff| {
-            let TopicDiff::Changed { name, .. } = diff else { return None };
-            let has_grown =
-                image.topic(name)?.partitions.len() > self.image.topic(name)?.partitions.len();
-            has_grown.then(|| Action::Configure {
-                topic: name.clone(),
-                values: image.configs().of_topic(name).cloned().unwrap_or_default(),
-            })
-        };
-        diff.topics.iter().filter_map(resized).collect()
-    }
-
-    fn perform(&mut self, image: &Image, actions: Vec<Action>) {
-        let logged = std::mem::take(&mut self.failures);
-        self.trash.waiting.clear();
-        for action in actions {
-            if action.partition().is_some_and(|id| {
-                self.disk_tasks.busy.contains(&id) || self.trash.waiting.contains(&id)
-            }) {
-                continue;
-            }
-            if let Err(why) = self.perform_one(image, &action) {
-                let failure = format!("{action:?}: {why}");
-                if !logged.contains_key(&failure) {
-                    error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
-                }
-                let topic = match &action {
-                    Action::Configure { topic, .. } => Some(topic.clone()),
-                    _ => action.partition().map(|id| id.topic),
-                };
-                self.failures.insert(failure, topic);
+    /// Returns an action for each topic that has gained partitions, because the size of its
+    /// segments may depend on their number.
+    fn reconfigure_grown_topics(&self, image: &Image, diff: &Diff) -> Vec<Action> {
+        let mut actions = Vec::new();
+        for change in &diff.topics {
+            let TopicDiff::Changed { name, .. } = change else { continue };
+            let Some(new) = image.topic(name) else { continue };
+            let Some(old) = self.image.topic(name) else { continue };
+            if new.partitions.len() > old.partitions.len() {
+                let values = image.configs().of_topic(name).cloned().unwrap_or_default();
+                actions.push(Action::Configure { topic: name.clone(), values });
             }
         }
-        self.broker.partitions.registry.remove(&std::mem::take(&mut self.disk_tasks.retired));
-        self.broker.partitions.registry.changed.send_modify(|count| *count += 1);
+        actions
+    }
+
+    /// Performs the actions in order. A failure does not stop the others.
+    fn perform(&mut self, image: &Image, actions: Vec<Action>) {
+        let earlier_failures = std::mem::take(&mut self.failures);
+        self.trash.waiting.clear();
+        for action in actions {
+            if let Some(id) = action.partition()
+                && (self.disk_tasks.busy.contains(&id) || self.trash.waiting.contains(&id))
+            {
+                continue;
+            }
+            let Err(why) = self.perform_one(image, &action) else { continue };
+            let failure = format!("{action:?}: {why}");
+            if !earlier_failures.contains_key(&failure) {
+                error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
+            }
+            let topic = match &action {
+                Action::Configure { topic, .. } => Some(topic.clone()),
+                _ => action.partition().map(|id| id.topic),
+            };
+            self.failures.insert(failure, topic);
+        }
+        let registry = &self.broker.partitions.registry;
+        registry.remove(&std::mem::take(&mut self.disk_tasks.retired));
+        // Handovers and requests for new topics wait for this signal.
+        registry.changed.send_modify(|count| *count += 1);
     }
 
     fn perform_one(&mut self, image: &Image, action: &Action) -> Result<(), String> {
@@ -233,6 +258,10 @@ impl Reconciler {
                 self.unload_coordinator(*kind, *partition)
             }
             Action::Delete { partition, topic_id } => {
+                assert!(
+                    !is_assigned(image, self.broker.node.id, partition, *topic_id),
+                    "{partition} must not be deleted while the metadata assigns it to this broker"
+                );
                 self.remove(image, partition, *topic_id, RetireReason::Delete)
             }
             Action::SetAside { partition, topic_id } => {
@@ -248,7 +277,7 @@ impl Reconciler {
                 self.record_role(partition, Role::Idle { epoch: *epoch });
             }
             Action::Follow { partition, leader, epoch } => {
-                let Some(hosted) = self.ready(partition)? else { return Ok(()) };
+                let Some(hosted) = self.writable(partition)? else { return Ok(()) };
                 lock(&hosted)?.follow(*leader, *epoch);
                 self.broker.partitions.following.follow(*leader, &hosted);
                 self.record_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
@@ -261,21 +290,22 @@ impl Reconciler {
         Ok(())
     }
 
-    /// Returns a partition if it may get records: its log dir has not failed, and a checkpoint
-    /// lists it.
-    fn ready(&mut self, id: &TopicPartition) -> Result<Option<Arc<HostedPartition>>, String> {
+    /// Returns a partition if it may receive records: its log dir has not failed, and a checkpoint
+    /// lists it. If only the latter is missing, this queues the task for it.
+    fn writable(&mut self, id: &TopicPartition) -> Result<Option<Arc<HostedPartition>>, String> {
         let hosted = self.hosted(id)?;
         if self.broker.partitions.dirs[hosted.log_dir()].has_failed() || hosted.is_poisoned() {
             self.broker.partitions.following.forget(&hosted);
             return Ok(None);
         }
-        if self.disk_tasks.unlisted.contains(&hosted.id) {
-            self.queue(id, hosted.log_dir(), DiskTask::List);
+        if self.disk_tasks.not_checkpointed.contains(&hosted.id) {
+            self.queue(id, hosted.log_dir(), DiskTask::AddToCheckpoints);
             return Ok(None);
         }
         Ok(Some(hosted))
     }
 
+    /// Makes a partition lead, or tells its leader of a new epoch or ISR.
     fn lead(
         &mut self,
         image: &Image,
@@ -283,31 +313,36 @@ impl Reconciler {
         leadership: &Leadership,
     ) -> Result<(), String> {
         let Leadership { epoch, partition_epoch, .. } = leadership;
-        let Some(hosted) = self.ready(partition)? else { return Ok(()) };
+        let Some(hosted) = self.writable(partition)? else { return Ok(()) };
         self.broker.partitions.following.forget(&hosted);
-        let mut held = lock(&hosted)?;
+        let mut locked = lock(&hosted)?;
         let now = self.broker.node.platform.clock.instant();
-        if held.leader().is_err() {
+        if locked.leader().is_err() {
             if hosted.unverified_reason().is_some() {
-                // The controller had no report that it was unverified.
-                held.go_offline(ErrorCode::LeaderNotAvailable);
+                // The controller did not know that this replica may lack records. If it led, the
+                // intact replicas would truncate their logs to match it.
+                locked.go_offline(ErrorCode::LeaderNotAvailable);
                 self.broker.partitions.events.conditions_changed.notify_one();
                 return Ok(());
             }
-            hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
+            hosted.traffic.restart(now, locked.offsets().end == Offset::ZERO);
         }
-        let is_new = !held.leader().is_ok_and(|leader| leader.epoch() >= *epoch);
+        // The object store may have records that this log contradicts. The remote log prevails.
+        let is_new_epoch = !locked.leader().is_ok_and(|leader| leader.epoch() >= *epoch);
         let remote = image.remote().log(hosted.key());
-        if let Some(remote) = remote.filter(|remote| is_new && held.conflicts_with(remote)) {
-            drop(held);
+        if let Some(remote) = remote.filter(|remote| is_new_epoch && locked.conflicts_with(remote))
+        {
+            drop(locked);
             self.broker.partitions.continue_remote(&hosted, remote)?;
-            held = lock(&hosted)?;
+            locked = lock(&hosted)?;
         }
-        held.set_linked(image.links().is_copy(hosted.topic_id));
-        held.become_leader(leadership.clone(), now);
-        self.broker.partitions.take_over_remote(image, &hosted, &mut held);
-        self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut held);
-        drop(held);
+        locked.set_linked(image.links().is_copy(hosted.topic_id));
+        // The lock stays held until the old transactions have ended, so that no producer comes
+        // between these steps.
+        locked.become_leader(leadership.clone(), now);
+        self.broker.partitions.take_over_remote(image, &hosted, &mut locked);
+        self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut locked);
+        drop(locked);
         if !leadership.eligible.is_empty() {
             // After a crash, no follower would be there to restore the high watermark.
             self.broker.partitions.dirs[hosted.log_dir()].want_checkpoints();
@@ -320,11 +355,12 @@ impl Reconciler {
         Ok(())
     }
 
+    /// Starts the coordinator of a partition, if that partition has begun to lead in this epoch.
     fn load_coordinator(
         &mut self,
         kind: CoordinatorKind,
         partition: PartitionIndex,
-        epoch: protocol::ids::LeaderEpoch,
+        epoch: LeaderEpoch,
     ) -> Result<(), String> {
         let hosted = self.hosted(&TopicPartition { topic: kind.topic(), partition })?;
         if !lock(&hosted)?.leader().is_ok_and(|leader| leader.epoch() == epoch) {
@@ -365,7 +401,7 @@ impl Reconciler {
         topic_id: TopicId,
     ) -> Option<Arc<HostedPartition>> {
         let topics = self.broker.partitions.registry.topics();
-        topics.by_id(topic_id)?.partition(id.partition).filter(|it| it.id == *id).cloned()
+        topics.by_id(topic_id)?.partition(id.partition).filter(|hosted| hosted.id == *id).cloned()
     }
 
     fn hosted(&self, id: &TopicPartition) -> Result<Arc<HostedPartition>, String> {
@@ -376,8 +412,15 @@ impl Reconciler {
     }
 }
 
-/// Returns a change that makes the plan look at a topic again.
-fn revisit(topic: &TopicName) -> TopicDiff {
+/// Returns whether an image places a replica of this partition, with this topic id, on a broker.
+fn is_assigned(image: &Image, broker: NodeId, id: &TopicPartition, topic_id: TopicId) -> bool {
+    let Some(topic) = image.topic(&id.topic) else { return false };
+    let Some(partition) = topic.partition(id.partition) else { return false };
+    topic.id == topic_id && partition.replicas.contains(&broker)
+}
+
+/// Returns an empty change, which makes the plan include a topic.
+fn replan(topic: &TopicName) -> TopicDiff {
     TopicDiff::Changed { name: topic.clone(), id: TopicId::ZERO, partitions: Vec::new() }
 }
 

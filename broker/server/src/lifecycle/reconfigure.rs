@@ -12,8 +12,8 @@ use super::reconciler::{Reconciler, lock};
 use crate::logs::topic::{LogSettings, local_retention, log_config};
 
 impl Reconciler {
-    /// Visits the topics without overrides only if the settings of their logs change, and the
-    /// others only if any default does.
+    /// Applies the dynamic broker settings, and passes changed defaults on to the topics. Topics
+    /// without overrides are reconfigured only if the settings of their logs change.
     pub(super) fn configure_broker(
         &mut self,
         image: &Image,
@@ -27,7 +27,7 @@ impl Reconciler {
         self.broker.queues.wake_all();
         let new = Arc::new(self.broker.settings().topic(&ConfigValues::new()));
         let old = self.broker.partitions.registry.swap_defaults(Arc::clone(&new));
-        if may_hasten_maintenance(&old, &new)
+        if may_advance_maintenance(&old, &new)
             || differs_beyond_retention(&before, self.broker.settings().broker())
         {
             self.broker.partitions.force_all_dirty();
@@ -36,7 +36,7 @@ impl Reconciler {
             self.broker.partitions.want_retention();
         }
         let topics: Vec<TopicName> =
-            if self.is_half_configured || LogSettings::of(&old) != LogSettings::of(&new) {
+            if self.is_partly_configured || LogSettings::of(&old) != LogSettings::of(&new) {
                 self.local.topics.keys().cloned().collect()
             } else if old != new {
                 image.configs().iter().filter_map(|(resource, _)| resource.as_topic()).collect()
@@ -48,7 +48,7 @@ impl Reconciler {
             let values = image.configs().of_topic(&topic).cloned().unwrap_or_default();
             configured = self.configure_topic(image, &topic, &values).and(configured);
         }
-        self.is_half_configured = configured.is_err();
+        self.is_partly_configured = configured.is_err();
         configured?;
         self.local.all_brokers_config = Arc::clone(all);
         self.local.broker_config = Arc::clone(own);
@@ -67,7 +67,7 @@ impl Reconciler {
             let own = (!values.is_empty()).then(|| Arc::clone(&config));
             let previous = Arc::clone(&topic.config());
             self.broker.partitions.registry.configure(&topic, own);
-            if may_hasten_maintenance(&previous, &config) {
+            if may_advance_maintenance(&previous, &config) {
                 for hosted in topic.partitions.iter().flatten() {
                     hosted.force_dirty();
                 }
@@ -109,17 +109,18 @@ impl Reconciler {
 
 /// Returns whether a periodic task may be due earlier under the `new` configuration. Only a longer
 /// retention is known to be harmless.
-fn may_hasten_maintenance(old: &TopicConfig, new: &TopicConfig) -> bool {
+fn may_advance_maintenance(old: &TopicConfig, new: &TopicConfig) -> bool {
     let mut rest = new.clone();
-    (rest.retention_ms, rest.retention_bytes) = (old.retention_ms, old.retention_bytes);
+    rest.retention_ms = old.retention_ms;
+    rest.retention_bytes = old.retention_bytes;
     rest != *old || may_delete_more(old, new)
 }
 
 /// Returns whether a topic has just left the trash. Even a longer `retention.ms` then deletes more,
-/// because the old one has waited.
+/// because retention is paused until the owner of the topic sets that key.
 fn is_just_undeleted(image: &Image, name: &TopicName) -> bool {
     let history = image.topic(name).and_then(|topic| image.trash().history(topic.id));
-    history.is_some_and(|it| it.state.is_undelete_unfinished())
+    history.is_some_and(|history| history.state.is_undelete_unfinished())
 }
 
 /// Returns whether any setting differs, other than the limits of retention that topics inherit.

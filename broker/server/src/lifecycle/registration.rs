@@ -17,7 +17,7 @@ use super::error::StartError;
 use crate::logs::dirs::LogDirs;
 
 /// The backoff before a starting broker retries a request to the controller.
-pub(super) const AGAIN: Duration = Duration::from_millis(500);
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// Returns the registration of this process.
 pub(super) fn registration(
@@ -47,14 +47,14 @@ pub(super) async fn register(
     registration: &RegisterBroker,
     session: Duration,
 ) -> Result<i64, StartError> {
-    let until = Instant::now() + session + AGAIN;
+    let deadline = Instant::now() + session + RETRY_BACKOFF;
     let mut is_logged = false;
     loop {
         let outcome = match controller.submit(registration.clone()).await {
             // The controller recognizes a repeated registration.
             Err(error @ (SubmitError::Interrupted | SubmitError::TimedOut)) => {
                 warn!(%error, "cannot register this broker; trying again");
-                sleep(AGAIN).await;
+                sleep(RETRY_BACKOFF).await;
                 continue;
             }
             outcome => outcome?,
@@ -62,13 +62,14 @@ pub(super) async fn register(
         match outcome {
             Err(refusal)
                 if refusal.code == ErrorCode::DuplicateBrokerRegistration
-                    && Instant::now() < until =>
+                    && Instant::now() < deadline =>
             {
-                if !std::mem::replace(&mut is_logged, true) {
+                if !is_logged {
+                    is_logged = true;
                     let why = &refusal.message;
                     warn!(why, "checking whether another broker with this node.id is alive");
                 }
-                sleep(AGAIN).await;
+                sleep(RETRY_BACKOFF).await;
             }
             outcome => return outcome.map_err(StartError::Refused),
         }

@@ -2,9 +2,9 @@
 //! fetch from it (docs/decisions/leases.md).
 //!
 //! Without a lease, a broker refuses writes for as long as that lasts. Reads are different, because
-//! it cannot tell a cut from the death of all other nodes, after which clients can read only here.
-//! So it alternates: for one session timeout it [redirects](Redirect) its clients to the other
-//! brokers, and for the next one it serves the readers that come back.
+//! it cannot tell a network partition from the death of all other nodes, after which clients can
+//! read only here. So it alternates: for one session timeout it [redirects](Redirect) its clients
+//! to the other brokers, and for the next one it serves the readers that come back.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// The expiry of a broker that no other node can fence, or that has not been unfenced yet.
 const NEVER: u64 = u64::MAX;
 
-/// Every produce request consults it, so it has no lock.
+/// The state of the lease. Every produce request reads it, so it has no lock.
 #[derive(Debug)]
 pub(crate) struct LeaseTracker {
     me: NodeId,
@@ -75,7 +75,7 @@ pub(crate) enum HeartbeatOutcome {
     /// no answer.
     Unreachable,
     /// No heartbeat was sent, because the cluster has only one node.
-    Needless,
+    SingleNode,
 }
 
 impl LeaseTracker {
@@ -115,7 +115,7 @@ impl LeaseTracker {
         let before = self.expires_at.load(Relaxed);
         let expires_at = match outcome {
             HeartbeatOutcome::Confirmed => to_nanos(sent.after(self.duration)),
-            HeartbeatOutcome::Needless => NEVER,
+            HeartbeatOutcome::SingleNode => NEVER,
             // A broker that is starting has no roles yet, and gets them before the next reply.
             HeartbeatOutcome::Fenced if before == NEVER => NEVER,
             HeartbeatOutcome::Fenced => before.min(to_nanos(sent)),
@@ -151,10 +151,11 @@ impl LeaseTracker {
         }
         let contacts = self.contacts.load();
         let mut fetching = Vec::new();
-        // Fetches vouch for this broker only while no controller does. After a pause, they are old.
+        // Fetches stand in for the lease only while no controller answers. After a pause of this
+        // process, they are outdated.
         if contacts.unanswered_since.is_some() {
             for (id, at) in contacts.fetches() {
-                if !self.is_long_ago(at) {
+                if !self.is_silent_since(at) {
                     fetching.push(id);
                 }
             }
@@ -167,10 +168,12 @@ impl LeaseTracker {
         if self.redirects_readers() { self.current() } else { Lease::Confirmed }
     }
 
-    /// Returns the way in which to send clients to other brokers, if this is the time for that.
+    /// Returns the information for redirecting clients, during the periods in which they are
+    /// redirected.
     pub(crate) fn redirect(&self) -> Option<Redirect> {
         let Lease::Expired { fetching } = self.for_reads() else { return None };
-        // Brokers that had stopped fetching before the last confirmation do not indicate a cut.
+        // Brokers that had stopped fetching before the last confirmation do not indicate a network
+        // partition.
         let expiry = from_nanos(self.expires_at.load(Relaxed));
         let mut departed = Vec::new();
         for (id, at) in self.contacts.load().fetches() {
@@ -198,11 +201,11 @@ impl LeaseTracker {
     /// be running.
     pub(crate) fn is_cut_off(&self) -> bool {
         let contacts = self.contacts.load();
-        let Some(mut last_sign) = contacts.unanswered_since else { return false };
+        let Some(mut last_contact) = contacts.unanswered_since else { return false };
         for (_, at) in contacts.fetches() {
-            last_sign = last_sign.max(at);
+            last_contact = last_contact.max(at);
         }
-        self.clock.instant() >= last_sign.max(contacts.alone_at).after(self.session)
+        self.clock.instant() >= last_contact.max(contacts.alone_at).after(self.session)
     }
 
     /// Returns the nodes that are silent. Records that depend on them cannot be acknowledged soon.
@@ -225,7 +228,7 @@ impl LeaseTracker {
 
     fn expired_for(&self) -> Option<Duration> {
         let expires_at = self.expires_at.load(Relaxed);
-        // This spares a single broker a reading of the clock.
+        // This saves a single broker from reading the clock.
         if expires_at == NEVER {
             return None;
         }
@@ -238,14 +241,14 @@ impl LeaseTracker {
         // period.
         let now = self.clock.instant();
         for (_, fetched_at) in self.contacts.load().fetches() {
-            if self.is_long_ago(fetched_at) {
+            if self.is_silent_since(fetched_at) {
                 elapsed = elapsed.min(now.since(fetched_at.after(self.silence_max)));
             }
         }
         (elapsed.as_millis() / self.session.as_millis().max(1)).is_multiple_of(2)
     }
 
-    fn is_long_ago(&self, time: Instant) -> bool {
+    fn is_silent_since(&self, time: Instant) -> bool {
         self.clock.instant() >= time.after(self.silence_max)
     }
 
@@ -266,8 +269,9 @@ fn from_nanos(nanos: u64) -> Instant {
     Instant(Duration::from_nanos(nanos))
 }
 
-/// The two sides of a cut, as a broker without a lease sees them. It must not name the brokers on
-/// its own side either: their metadata is as old as its own, and they would name it in turn.
+/// The two sides of a network partition, as a broker without a lease sees them. It must not name
+/// the brokers on its own side either: their metadata is as old as its own, and they would send the
+/// clients back to it.
 #[derive(Debug)]
 pub(crate) struct Redirect {
     me: NodeId,
@@ -341,7 +345,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn recent_fetches_vouch_for_a_broker_only_while_no_controller_answers() {
+    async fn recent_fetches_stand_in_for_the_lease_only_while_no_controller_answers() {
         let tracker = confirmed();
         tracker.record_fetch(NodeId(7));
         wait(10).await;

@@ -454,9 +454,9 @@ impl Fetcher {
             self.replication.partitions.truncate_log(hosted, move |partition, lower| {
                 // Another fetcher may have taken the partition over in the same epoch, and have
                 // reported new records since.
-                source
-                    .partition(key)
-                    .ok_or(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower))?;
+                if source.partition(key).is_none() {
+                    return Err(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower));
+                }
                 partition.truncate_to_leader(epoch, truncation, lower)
             });
         match truncating.await {

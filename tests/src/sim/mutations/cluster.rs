@@ -133,7 +133,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a broker does not report the replicas that it has lost (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/lost_replicas.rs",
-        place: "if counts && «self.has_lost(&id, topic.id, partition)» {",
+        place: "if is_assumed_complete && «self.has_lost(&id, topic.id, partition)» {",
         wrong: "false",
     },
     Mutation {
@@ -147,7 +147,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the loss of a partition directory before the first checkpoint goes unnoticed (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/reconciler.rs",
-        place: "if «self.disk_tasks.unlisted.contains(&hosted.id)» {",
+        place: "if «self.disk_tasks.not_checkpointed.contains(&hosted.id)» {",
         wrong: "false",
     },
     Mutation {
@@ -182,7 +182,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "an older copy of a log dir counts as complete",
         by: By::Cluster,
         file: "broker/server/src/lifecycle/lost_replicas.rs",
-        place: "is_cut || «dirs[hosted.log_dir()].is_outdated()»",
+        place: "has_gap || «dirs[hosted.log_dir()].is_outdated()»",
         wrong: "false",
     },
     Mutation {

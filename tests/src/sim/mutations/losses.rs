@@ -119,7 +119,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "an undeleted partition takes writes before its old transactions have ended (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/lifecycle/reconciler.rs",
-        place: "«self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut held)»;",
+        place: "«self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut locked)»;",
         wrong: "self.broker.partitions.undeleted.lock().insert(hosted.id.clone(), Arc::clone(&hosted));",
     },
     Mutation {
