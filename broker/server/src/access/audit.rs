@@ -26,7 +26,7 @@ use crate::scheduling::Tenant;
 const WAITING_MAX: usize = 10_000;
 
 /// The maximum time that a stopping broker waits for the last lines.
-const LAST_WAIT: Duration = Duration::from_secs(2);
+const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The operation name for logins.
 pub(crate) const LOGIN: &str = "LOGIN";
@@ -139,23 +139,26 @@ impl Audit {
     }
 
     /// Returns the queue of lines, for the task that writes them.
-    pub(crate) fn take_waiting(&self) -> Option<mpsc::Receiver<String>> {
+    pub(crate) fn take_receiver(&self) -> Option<mpsc::Receiver<String>> {
         self.waiting.lock().take()
     }
 
     /// Records that this many lines have been written.
-    pub(crate) fn wrote(&self, lines: usize) {
+    pub(crate) fn record_written(&self, lines: usize) {
         self.unwritten.send_modify(|count| *count = count.saturating_sub(lines));
     }
 
     /// Waits a short time for the remaining lines, when the broker stops.
     pub(crate) async fn finish(&self) {
         let mut unwritten = self.unwritten.subscribe();
-        drop(tokio::time::timeout(LAST_WAIT, unwritten.wait_for(|count| *count == 0)).await);
+        drop(
+            tokio::time::timeout(FINAL_FLUSH_TIMEOUT, unwritten.wait_for(|count| *count == 0))
+                .await,
+        );
     }
 
     /// Logs an operation if it was denied, or if the configuration asks for it.
-    pub(crate) fn note(&self, now: Now, event: Event<'_>) {
+    pub(crate) fn record(&self, now: Now, event: Event<'_>) {
         let is_wanted = |one: &String| one == "ALL" || one == event.operation;
         let is_optional = event.is_allowed && !ALWAYS_LOGGED.contains(&event.operation);
         if is_optional && !self.allowed.iter().any(is_wanted) {
@@ -211,7 +214,7 @@ mod tests {
         let mut config = BrokerConfig::default().audit;
         (config.audit_log_topic, config.audit_log_denied_per_second) = ("audit".into(), 2);
         let audit = Audit::of(&config).expect("auditing is enabled");
-        let mut waiting = audit.take_waiting().expect("the first call returns the queue");
+        let mut waiting = audit.take_receiver().expect("the first call returns the queue");
         let now = Now { instant: Instant::default(), wall: TimestampMs(0) };
         let mut flood = |principal: &str, host: u8| {
             let client =
@@ -224,7 +227,7 @@ mod tests {
                 is_allowed: false,
             };
             for _ in 0..100 {
-                audit.note(now, event);
+                audit.record(now, event);
             }
             std::iter::from_fn(|| waiting.try_recv().ok()).count()
         };
@@ -249,12 +252,12 @@ mod tests {
             is_allowed: false,
         };
         for _ in 0..5 {
-            audit.note(at(1), event);
+            audit.record(at(1), event);
         }
-        audit.note(at(9), event);
-        audit.note(at(9), Event { is_allowed: true, operation: "READ", ..event });
-        audit.note(at(9), Event { is_allowed: true, ..event });
-        let mut waiting = audit.take_waiting().expect("the first call returns the queue");
+        audit.record(at(9), event);
+        audit.record(at(9), Event { is_allowed: true, operation: "READ", ..event });
+        audit.record(at(9), Event { is_allowed: true, ..event });
+        let mut waiting = audit.take_receiver().expect("the first call returns the queue");
         let lines: Vec<String> = std::iter::from_fn(|| waiting.try_recv().ok()).collect();
         let left_out: Vec<bool> =
             lines.iter().map(|line| line.contains("left_out_before")).collect();

@@ -23,11 +23,11 @@ const LINES_MAX: usize = 1_000;
 /// Writes all entries until the broker stops.
 pub(super) async fn run(access: Arc<Access>) {
     let Some(audit) = &access.audit else { return };
-    let Some(mut waiting) = audit.take_waiting() else { return };
+    let Some(mut waiting) = audit.take_receiver() else { return };
     let config = access.node.config();
     let file = &config.audit.audit_log_file;
     let topic = &config.audit.audit_log_topic;
-    let topic = (!topic.is_empty()).then(|| producer(&access.node, topic)).flatten();
+    let topic = if topic.is_empty() { None } else { producer(&access.node, topic) };
     let mut lines = Vec::new();
     let mut has_failed = false;
     while waiting.recv_many(&mut lines, LINES_MAX).await > 0 {
@@ -48,7 +48,7 @@ pub(super) async fn run(access: Arc<Access>) {
         {
             error!(%file, %error, "cannot write the audit log; operations are not recorded until writes succeed");
         }
-        audit.wrote(count);
+        audit.record_written(count);
     }
 }
 
@@ -57,7 +57,9 @@ pub(super) async fn run(access: Arc<Access>) {
 pub(crate) async fn check(config: &config::Audit) -> Result<(), String> {
     let file = &config.audit_log_file;
     let topic = &config.audit_log_topic;
-    if let (false, Err(error)) = (topic.is_empty(), TopicName::new(topic)) {
+    if !topic.is_empty()
+        && let Err(error) = TopicName::new(topic)
+    {
         return Err(format!("to topic {topic:?}: {error}. Correct audit.log.topic"));
     }
     let written = if file.is_empty() { Ok(()) } else { append(file, "").await };

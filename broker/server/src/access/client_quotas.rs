@@ -29,24 +29,24 @@ const PRODUCER_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// The maximum throttle time for the `request_percentage` quota. It is short so that throttled
 /// clients can still send heartbeats.
-const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
+const REQUEST_TIME_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The allowed burst of partition changes, in seconds' worth of quota, as in Kafka. `Throttle`
 /// allows one more second on top of this.
-const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
+const MUTATION_BURST: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection is delayed.
 pub(crate) const CONNECTION_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The number of tracked clients above which idle ones are evicted.
-const SWEEP_FROM: usize = 10_000;
+const EVICTION_THRESHOLD: usize = 10_000;
 
 /// The number of tables over which the entities are spread, so that requests rarely share a lock.
 const SHARDS: usize = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct ClientQuotas {
-    tracked: [Mutex<Tracked>; SHARDS],
+    tracked: [Mutex<ThrottleTable>; SHARDS],
     /// Limits all new connections together.
     connections: Throttle,
     /// The bytes on this broker's disks, for each entity with a storage quota.
@@ -55,7 +55,7 @@ pub(crate) struct ClientQuotas {
 
 /// The state of one quota, which the clients of one entity share.
 #[derive(Debug, Default)]
-struct Shared {
+struct QuotaState {
     throttle: Throttle,
     usage: Mutex<Usage>,
 }
@@ -68,7 +68,7 @@ pub(super) struct Usage {
     pub(super) pauses: Pauses,
 }
 
-impl Shared {
+impl QuotaState {
     fn count(&self, used: usize, pause: Duration, now: Instant) {
         let mut usage = self.usage.lock();
         usage.rate.add(used as u64, now);
@@ -79,10 +79,10 @@ impl Shared {
         &self,
         used: usize,
         rate: f64,
-        most: Duration,
+        pause_max: Duration,
         now: Instant,
     ) -> Result<Duration, Duration> {
-        let admitted = self.throttle.admit(used, rate, most, now);
+        let admitted = self.throttle.admit(used, rate, pause_max, now);
         self.count(admitted.map_or(0, |_| used), admitted.unwrap_or_else(|wait| wait), now);
         admitted
     }
@@ -90,20 +90,20 @@ impl Shared {
 
 /// The throttles of the clients that have used their quotas recently.
 #[derive(Debug, Default)]
-struct Tracked {
-    throttles: BTreeMap<(QuotaKey, QuotaEntity), Arc<Shared>>,
-    /// The number of throttles that the last sweep kept.
+struct ThrottleTable {
+    throttles: BTreeMap<(QuotaKey, QuotaEntity), Arc<QuotaState>>,
+    /// The number of throttles that the last eviction kept.
     kept: usize,
 }
 
-impl Tracked {
+impl ThrottleTable {
     /// Evicts idle clients whenever the number of clients has doubled, so that the average cost per
     /// request is constant.
-    fn sweep(&mut self, now: Instant) {
-        if self.throttles.len() >= (SWEEP_FROM / SHARDS).max(2 * self.kept) {
+    fn evict_idle(&mut self, now: Instant) {
+        if self.throttles.len() >= (EVICTION_THRESHOLD / SHARDS).max(2 * self.kept) {
             // Another thread may be about to charge a throttle that it holds.
             let is_needed =
-                |one: &Arc<Shared>| Arc::strong_count(one) > 1 || !one.throttle.is_idle(now);
+                |one: &Arc<QuotaState>| Arc::strong_count(one) > 1 || !one.throttle.is_idle(now);
             self.throttles.retain(|_, throttle| is_needed(throttle));
             self.kept = self.throttles.len();
         }
@@ -124,12 +124,12 @@ impl ClientQuotas {
     ) -> Duration {
         let (shared, rate) = self.throttle(key, quota, now);
         shared.throttle.record(used, rate, now);
-        let most = match key {
-            QuotaKey::RequestTime => PAUSE_FOR_TIME_MAX,
+        let pause_max = match key {
+            QuotaKey::RequestTime => REQUEST_TIME_PAUSE_MAX,
             QuotaKey::Produced => PRODUCER_PAUSE_MAX,
             _ => PAUSE_MAX,
         };
-        let pause = shared.throttle.delay(rate, now).min(most);
+        let pause = shared.throttle.delay(rate, now).min(pause_max);
         shared.count(used, pause, now);
         pause
     }
@@ -158,23 +158,23 @@ impl ClientQuotas {
         now: Instant,
     ) -> Result<(), Duration> {
         let (throttle, rate) = self.throttle(QuotaKey::Mutations, quota, now);
-        throttle.admit(partitions, rate, MUTATIONS_AHEAD, now).map(drop)
+        throttle.admit(partitions, rate, MUTATION_BURST, now).map(drop)
     }
 
-    fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<Shared>, f64) {
+    fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<QuotaState>, f64) {
         let (quota, sharing) = quota;
         let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(&sharing);
         let mut tracked = self.tracked[hash as usize % SHARDS].lock();
-        tracked.sweep(now);
+        tracked.evict_idle(now);
         let rate = match key {
             // The quota is a percentage of a processor; the rate is in microseconds per second.
             QuotaKey::RequestTime => quota.limit() * 10_000.0,
             _ => quota.limit(),
         };
         let new = || {
-            Arc::new(Shared {
+            Arc::new(QuotaState {
                 usage: Mutex::new(Usage { since: now, ..Usage::default() }),
-                ..Shared::default()
+                ..QuotaState::default()
             })
         };
         (Arc::clone(tracked.throttles.entry((key, sharing)).or_insert_with(new)), rate)
@@ -248,7 +248,7 @@ mod tests {
         assert_eq!(admit(1, 104), Ok(()));
     }
 
-    /// Regression test: the sweep drained every throttle at one byte per second, so no client's
+    /// Regression test: the eviction drained every throttle at one byte per second, so no client's
     /// excess ever shrank.
     #[test]
     fn idle_client_ids_are_evicted_and_do_not_affect_other_clients() {
@@ -260,13 +260,13 @@ mod tests {
             clients.charge(QuotaKey::Produced, quota, used, Instant(Duration::from_millis(millis)))
         };
         charge("greedy", 1_000_000, 0);
-        for millis in 0..3 * SWEEP_FROM as u64 {
+        for millis in 0..3 * EVICTION_THRESHOLD as u64 {
             assert_eq!(charge(&millis.to_string(), 10, millis), Duration::ZERO);
             if millis.is_multiple_of(1_000) {
                 assert_eq!(charge("modest", 500, millis), Duration::ZERO, "after {millis} ms");
             }
         }
-        assert_eq!(charge("greedy", 0, 3 * SWEEP_FROM as u64), PRODUCER_PAUSE_MAX);
-        assert!(clients.usage().len() <= SWEEP_FROM);
+        assert_eq!(charge("greedy", 0, 3 * EVICTION_THRESHOLD as u64), PRODUCER_PAUSE_MAX);
+        assert!(clients.usage().len() <= EVICTION_THRESHOLD);
     }
 }

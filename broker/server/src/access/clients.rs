@@ -1,8 +1,8 @@
 //! The activity of clients: who writes and reads how much, who is throttled, and who gets errors.
 //!
-//! Clients invent their own names, so each entry is charged to its tenant. The clients that a
-//! tenant has no room for share one entry, and hide no other tenant's. A connection keeps its
-//! entry, so a request costs no lookup.
+//! Clients invent their own names, so each entry is reserved from its tenant's memory pool. The
+//! clients that exceed the tenant's budget share one entry, and cannot hide those of another
+//! tenant. A connection keeps its entry, so a request costs no lookup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,9 +26,9 @@ use crate::telemetry::choices::MemoryCategory;
 const ENTRY_BYTES: usize = 2 << 10;
 /// The maximum number of topics in an entry. Each write searches them.
 const TOPICS_MAX: usize = 64;
-/// The length after which a name is cut off, in bytes.
+/// The length after which a name is truncated, in bytes.
 const NAME_BYTES_MAX: usize = 128;
-/// The time for which a client without connections stays in the list, if there is room.
+/// The time for which a client without connections stays in the list, unless memory is scarce.
 const KEPT_FOR: Duration = Duration::from_secs(600);
 /// The time before a client's last write within which its other writes count for its `acks`.
 const ACKS_WINDOW: Duration = Duration::from_secs(60);
@@ -42,7 +42,7 @@ pub(crate) struct Clients(SharedMutex<Table>);
 #[derive(Debug, Default)]
 struct Table {
     by_address: BTreeMap<IpAddr, BTreeMap<Name, Arc<Activity>>>,
-    swept_at: Option<Instant>,
+    evicted_at: Option<Instant>,
 }
 
 /// A principal, a client id, and the name and version of the software.
@@ -65,8 +65,8 @@ struct Counts {
     last_write: Option<Instant>,
     /// The weakest `acks` of its recent writes, and the time of the last such write.
     weakest_acks: Option<(Acks, Instant)>,
-    /// The topics that it has written in the second of its last write. Each sweep empties it, so it
-    /// needs no limit.
+    /// The topics that it has written in the second of its last write. Each eviction pass empties
+    /// it, so it needs no limit.
     just_written: BTreeSet<TopicId>,
     requests: RecentRate,
     /// The bytes written to and read from each topic.
@@ -111,7 +111,7 @@ impl Clients {
         };
         let mut table = self.0.lock();
         let mut key = (address.to_canonical(), name([principal, client_id, software]));
-        table.sweep(now);
+        table.evict_idle(now);
         let known = table.by_address.get(&key.0);
         let is_new = known.is_none_or(|known| !known.contains_key(&key.1));
         if is_new && !tracking_budget::covers(memory_pool, ENTRY_BYTES) {
@@ -131,8 +131,8 @@ impl Clients {
     }
 
     /// Frees the memory of clients that have left or paused.
-    pub(crate) fn sweep(&self, now: Instant) {
-        self.0.lock().sweep(now);
+    pub(crate) fn evict_idle(&self, now: Instant) {
+        self.0.lock().evict_idle(now);
     }
 
     /// Lists the clients whose principals `is_visible` accepts. Topics that `may_name` rejects are
@@ -144,25 +144,25 @@ impl Clients {
         may_name: impl Fn(&str) -> bool,
     ) -> Vec<ClientActivity> {
         let mut table = self.0.lock();
-        table.sweep(now);
-        let all = table
-            .by_address
-            .iter()
-            .flat_map(|(address, named)| named.iter().map(move |(name, it)| (*address, name, it)));
-        let all = all.filter(|(_, [principal, ..], it)| {
-            is_visible(principal) && !it.is_follower.load(Ordering::Relaxed)
+        table.evict_idle(now);
+        let all = table.by_address.iter().flat_map(|(address, named)| {
+            named.iter().map(move |(name, activity)| (*address, name, activity))
         });
-        let all: Vec<_> =
-            all.map(|(address, name, it)| (address, name.clone(), Arc::clone(it))).collect();
+        let all = all.filter(|(_, [principal, ..], activity)| {
+            is_visible(principal) && !activity.is_follower.load(Ordering::Relaxed)
+        });
+        let all: Vec<_> = all
+            .map(|(address, name, activity)| (address, name.clone(), Arc::clone(activity)))
+            .collect();
         drop(table);
-        let describe = |(address, name, it): (IpAddr, Name, Arc<Activity>)| {
+        let describe = |(address, name, activity): (IpAddr, Name, Arc<Activity>)| {
             let [principal, client_id, software] = name.map(String::from);
             ClientActivity {
                 principal,
                 address: address.to_string(),
                 client_id,
                 software,
-                ..it.describe(now, &may_name)
+                ..activity.describe(now, &may_name)
             }
         };
         all.into_iter().map(describe).collect()
@@ -171,31 +171,32 @@ impl Clients {
 
 impl Table {
     /// Drops the clients that have left, at most once per second. While their tenant is short of
-    /// room, they are dropped as soon as they have no rate.
-    fn sweep(&mut self, now: Instant) {
-        if self.swept_at.is_some_and(|at| now.since(at) < Duration::from_secs(1)) {
+    /// memory, they are dropped as soon as they have no rate.
+    fn evict_idle(&mut self, now: Instant) {
+        if self.evicted_at.is_some_and(|at| now.since(at) < Duration::from_secs(1)) {
             return;
         }
         self.by_address.retain(|_, named| {
-            named.retain(|_, it| {
-                let mut counts = it.counts.lock();
+            named.retain(|_, activity| {
+                let mut counts = activity.counts.lock();
                 counts.just_written.clear();
-                let is_recent = if tracking_budget::is_scarce(it.memory_pool()) {
+                let is_recent = if tracking_budget::is_scarce(activity.memory_pool()) {
                     !counts.requests.is_idle(now)
                 } else {
                     now.since(counts.last_request) < KEPT_FOR
                 };
-                it.connections.load(Ordering::Relaxed) > 0 || (is_recent && counts.has_worked())
+                activity.connections.load(Ordering::Relaxed) > 0
+                    || (is_recent && counts.is_worth_listing())
             });
             !named.is_empty()
         });
-        self.swept_at = Some(now);
+        self.evicted_at = Some(now);
     }
 }
 
 impl Counts {
     /// Returns whether the client has done anything that is worth listing after it has left.
-    fn has_worked(&self) -> bool {
+    fn is_worth_listing(&self) -> bool {
         !self.topics.is_empty() || self.last_error.is_some() || self.pauses.total_ms() > 0
     }
 }
@@ -231,19 +232,25 @@ impl Activity {
     /// clock.
     pub(crate) fn record_bytes(&self, topic: &TopicName, direction: Direction, bytes: usize) {
         let Counts { topics, other_topics, last_request: now, .. } = &mut *self.counts.lock();
-        let index = topics.iter().position(|(name, _)| name == topic).or_else(|| {
-            if topics.len() == TOPICS_MAX {
-                topics.swap_remove(
-                    topics
-                        .iter()
-                        .position(|(_, rates)| rates.iter().all(|rate| rate.is_idle(*now)))?,
-                );
+        let mut index = topics.iter().position(|(name, _)| name == topic);
+        if index.is_none() {
+            // In a full list, the new topic replaces an idle one, if there is any.
+            if topics.len() == TOPICS_MAX
+                && let Some(idle) =
+                    topics.iter().position(|(_, rates)| rates.iter().all(|rate| rate.is_idle(*now)))
+            {
+                topics.swap_remove(idle);
             }
-            topics.push((topic.clone(), Default::default()));
-            Some(topics.len() - 1)
-        });
-        index.map_or(other_topics, |index| &mut topics[index].1)[direction as usize]
-            .add(bytes as u64, *now);
+            if topics.len() < TOPICS_MAX {
+                index = Some(topics.len());
+                topics.push((topic.clone(), Default::default()));
+            }
+        }
+        let rates = match index {
+            Some(index) => &mut topics[index].1,
+            None => other_topics,
+        };
+        rates[direction as usize].add(bytes as u64, *now);
     }
 
     /// Records a write. Returns its time if it is the first to this topic in its second, so that
@@ -284,7 +291,7 @@ impl Activity {
         let earlier = counts
             .last_error
             .take()
-            .filter(|(its_api, its_code, ..)| (*its_api, *its_code) == (api, code));
+            .filter(|(last_api, last_code, ..)| (*last_api, *last_code) == (api, code));
         counts.last_error =
             Some((api, code, topic.cloned().or_else(|| earlier?.2), counts.last_request));
     }
@@ -361,8 +368,11 @@ mod tests {
         guards.push(track("User:ada", 1, "honest"));
         let list = clients.list(now, |_| true, |_| true);
         assert!((100..1_000).contains(&list.len()), "{}", list.len());
-        assert!(list.iter().any(|it| it.client_id == "honest"));
-        assert_eq!(list.iter().filter(|it| it.client_id == OTHERS).count(), 1);
-        assert_eq!(list.iter().map(|it| it.connections as usize).sum::<usize>(), guards.len());
+        assert!(list.iter().any(|activity| activity.client_id == "honest"));
+        assert_eq!(list.iter().filter(|activity| activity.client_id == OTHERS).count(), 1);
+        assert_eq!(
+            list.iter().map(|activity| activity.connections as usize).sum::<usize>(),
+            guards.len()
+        );
     }
 }

@@ -26,7 +26,7 @@ impl TimingMeter {
     }
 
     /// Counts an event. After a pause of more than `pause_max`, it begins a new series.
-    pub(super) fn note(&mut self, now: Instant, pause_max: Duration) {
+    pub(super) fn record(&mut self, now: Instant, pause_max: Duration) {
         if now.0.as_secs() <= self.last.0.as_secs() {
             return;
         }

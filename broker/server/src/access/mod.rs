@@ -115,7 +115,7 @@ impl Access {
         is_allowed: bool,
     ) {
         if is_allowed {
-            self.requesters.note(
+            self.requesters.record(
                 || self.node.platform.clock.instant(),
                 client,
                 operation,
@@ -221,7 +221,7 @@ impl Access {
 
     fn audit(&self, event: Event<'_>) {
         if let Some(audit) = &self.audit {
-            audit.note(self.node.platform.clock.now(), event);
+            audit.record(self.node.platform.clock.now(), event);
         }
     }
 

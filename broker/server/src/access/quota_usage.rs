@@ -1,4 +1,4 @@
-//! The use of quotas: the storage that topics take, and the figures that operators see.
+//! The use of quotas: the storage that topics occupy, and the figures that operators see.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::logs::{Partitions, StorageUsage};
 const REPORTED_MAX: usize = 500;
 
 /// The interval at which topics are compared with their storage quotas.
-const STORAGE_CHECK: Duration = Duration::from_millis(500);
+const STORAGE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Measures the topics that have a storage quota, until it is aborted.
 pub(super) async fn run(access: Arc<Access>, partitions: Arc<Partitions>) {
@@ -24,7 +24,7 @@ pub(super) async fn run(access: Arc<Access>, partitions: Arc<Partitions>) {
     while images.wait_for(|image| image.quotas().has_any(QuotaKey::Storage)).await.is_ok() {
         let mut next = Some(StorageUsage::default());
         while let Some(mut usage) = next {
-            tokio::time::sleep(STORAGE_CHECK).await;
+            tokio::time::sleep(STORAGE_CHECK_INTERVAL).await;
             let access = Arc::clone(&access);
             let partitions = Arc::clone(&partitions);
             let measure = move || {

@@ -1,13 +1,13 @@
 //! The clients that this broker refuses, with the timing of each refusal.
 //!
 //! Anyone who reaches a listener can fail to log in, under any name. Failed logins therefore have a
-//! table of their own, each address has a small share of a table, and a newcomer never displaces a
-//! refusal that continues. A user name is kept only if that user exists, because people type
-//! passwords into the wrong field.
+//! table of their own, each address has a small share of a table, and a new entry never displaces a
+//! refusal that is still recurring. A user name is kept only if that user exists, because people
+//! type passwords into the wrong field.
 //!
 //! In the other tables each user has limits of its own, and so cannot hide the refusals of another.
-//! No memory pool pays for these tables: a stranger with many addresses would take the budget from
-//! the clients that work.
+//! No memory pool pays for these tables: an unauthenticated client with many addresses would use up
+//! the budget of the legitimate clients.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -34,11 +34,11 @@ pub(crate) const NAMED_MAX: usize = 8;
 /// The maximum number of entries of one address. The last [`NAMED_MAX`] are reserved for those
 /// without names.
 const ENTRIES_MAX: usize = 3 * NAMED_MAX;
-/// The length after which a name is cut off, in bytes. A topic's name always fits.
+/// The length after which a name is truncated, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
 /// The longest pause within a series. Clients wait for up to a minute before they retry.
 const PAUSE_MAX: Duration = Duration::from_secs(90);
-/// The time for which a refusal that has ended stays in the list, if there is room.
+/// The time for which a refusal that has ended stays in the list, unless the table is nearly full.
 const KEPT_FOR: Duration = Duration::from_secs(600);
 
 /// The requests that producers and consumers cannot work without.
@@ -56,8 +56,8 @@ const ESSENTIAL: [ApiKey; 11] = [
     ApiKey::ShareFetch,
 ];
 
-/// The errors of a write that a new leader or a new producer epoch does not cure.
-const LASTING: [ErrorCode; 12] = [
+/// The errors of a write that a new leader or a new producer epoch does not resolve.
+const PERSISTENT_WRITE_ERRORS: [ErrorCode; 12] = [
     ErrorCode::MessageTooLarge,
     ErrorCode::RecordListTooLarge,
     ErrorCode::CorruptMessage,
@@ -73,7 +73,7 @@ const LASTING: [ErrorCode; 12] = [
 ];
 
 /// The join errors that persist after a rebalance or a change of coordinator.
-const LASTING_IN_JOIN: [ErrorCode; 14] = [
+const PERSISTENT_JOIN_ERRORS: [ErrorCode; 14] = [
     ErrorCode::InvalidSessionTimeout,
     ErrorCode::InconsistentGroupProtocol,
     ErrorCode::UnsupportedAssignor,
@@ -117,7 +117,7 @@ pub(crate) struct FailedLogin<'a> {
 struct Table {
     /// By owner and address. The owner is the principal, or empty if the client has not logged in.
     by_address: BTreeMap<(String, IpAddr), BTreeMap<Key, Series>>,
-    swept_at: Instant,
+    evicted_at: Instant,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -140,7 +140,7 @@ impl Key {
             client_id: client.client_id.clone(),
             api: api as i16,
             code: code.code(),
-            topic: cut(topic),
+            topic: truncate_name(topic),
             ..Self::default()
         }
     }
@@ -152,7 +152,7 @@ struct Series {
     meter: TimingMeter,
     /// The cause of the last refusal, if its error has several. The text varies, so it is not part
     /// of the key.
-    fault: Option<String>,
+    cause: Option<String>,
     /// True if a client with this name has logged in since the series began.
     has_logged_in: bool,
     /// True if a refusal has followed such a login. Several programs then share the name, and a
@@ -162,18 +162,18 @@ struct Series {
 
 impl Series {
     fn new(now: Instant) -> Self {
-        Self { meter: TimingMeter::new(now), fault: None, has_logged_in: false, is_shared: false }
+        Self { meter: TimingMeter::new(now), cause: None, has_logged_in: false, is_shared: false }
     }
 
-    fn note(&mut self, now: Instant) {
+    fn record(&mut self, now: Instant) {
         if self.meter.read(now).idle_ms > PAUSE_MAX.as_millis() as i64 {
             *self = Self::new(now);
         }
         self.is_shared |= self.has_logged_in;
-        self.meter.note(now, PAUSE_MAX);
+        self.meter.record(now, PAUSE_MAX);
     }
 
-    fn is_repaired(&self) -> bool {
+    fn is_resolved(&self) -> bool {
         self.has_logged_in && !self.is_shared
     }
 }
@@ -181,21 +181,24 @@ impl Series {
 impl Refusals {
     pub(crate) fn record_failed_login(&self, login: FailedLogin<'_>, now: Instant) {
         let key = Key {
-            principal: login.user.map(|user| cut(&format!("User:{user}"))).unwrap_or_default(),
-            client_id: cut(login.client_id),
+            principal: login
+                .user
+                .map(|user| truncate_name(&format!("User:{user}")))
+                .unwrap_or_default(),
+            client_id: truncate_name(login.client_id),
             api: ApiKey::SaslAuthenticate as i16,
             code: login.code.code(),
-            reason: cut(login.reason),
+            reason: truncate_name(login.reason),
             is_configured_user: login.is_configured_user,
             ..Key::default()
         };
-        self.logins.lock().note(login.address, key, now);
+        self.logins.lock().record(login.address, key, now);
     }
 
     /// Hides the failed logins of a client that has now logged in, unless they continue.
     pub(crate) fn record_login(&self, client: &Client) {
-        let place = (String::new(), client.address.to_canonical());
-        if let Some(known) = self.logins.lock().by_address.get_mut(&place) {
+        let owner_and_address = (String::new(), client.address.to_canonical());
+        if let Some(known) = self.logins.lock().by_address.get_mut(&owner_and_address) {
             for (key, series) in known {
                 series.has_logged_in |=
                     key.client_id == client.id && *key.principal == *client.principal;
@@ -216,38 +219,40 @@ impl Refusals {
         if is_of_node || !ESSENTIAL.contains(&api) {
             return;
         }
-        let name_of = |wanted| if resource == wanted { cut(name) } else { String::new() };
+        let name_of = |wanted| if resource == wanted { truncate_name(name) } else { String::new() };
         let key = Key {
-            principal: cut(&client.principal),
-            client_id: cut(&client.id),
+            principal: truncate_name(&client.principal),
+            client_id: truncate_name(&client.id),
             api: api as i16,
             code: Denial::Unauthorized(operation, resource).code().code(),
             topic: name_of(ResourceType::Topic),
             group: name_of(ResourceType::Group),
             ..Key::default()
         };
-        self.requests.lock().note(client.address, key, now);
+        self.requests.lock().record(client.address, key, now);
     }
 
-    /// Records the error of a write, unless clients get over it by themselves. `fault` is its
+    /// Records the error of a write, unless clients recover from it by themselves. `cause` is its
     /// cause, if it has several.
     pub(crate) fn record_write(
         &self,
         client: &ClientName,
-        (code, fault): (ErrorCode, Option<&str>),
+        (code, cause): (ErrorCode, Option<&str>),
         topic: &str,
         now: Instant,
     ) {
-        let Some(address) = client.address.parse().ok().filter(|_| LASTING.contains(&code)) else {
+        let Some(address) =
+            client.address.parse().ok().filter(|_| PERSISTENT_WRITE_ERRORS.contains(&code))
+        else {
             return;
         };
         let key = Key::of(client, ApiKey::Produce, code, topic);
-        if let Some(series) = self.requests.lock().note(address, key, now) {
-            series.fault = fault.map(cut);
+        if let Some(series) = self.requests.lock().record(address, key, now) {
+            series.cause = cause.map(truncate_name);
         }
     }
 
-    /// Records the error of a join or of a heartbeat that joins, unless clients get over it by
+    /// Records the error of a join or of a heartbeat that joins, unless clients recover from it by
     /// themselves.
     pub(crate) fn record_join(
         &self,
@@ -256,11 +261,11 @@ impl Refusals {
         group: &str,
         now: Instant,
     ) {
-        if LASTING_IN_JOIN.contains(&code)
+        if PERSISTENT_JOIN_ERRORS.contains(&code)
             && let Ok(address) = client.address.parse()
         {
-            let key = Key { group: cut(group), ..Key::of(client, api, code, "") };
-            self.requests.lock().note(address, key, now);
+            let key = Key { group: truncate_name(group), ..Key::of(client, api, code, "") };
+            self.requests.lock().record(address, key, now);
         }
     }
 
@@ -275,7 +280,7 @@ impl Refusals {
         let Some(address) = client.address.parse().ok().filter(|_| !is_broker(client)) else {
             return;
         };
-        self.missing_topics.lock().note(address, Key::of(client, api, code, topic), now);
+        self.missing_topics.lock().record(address, Key::of(client, api, code, topic), now);
     }
 
     /// Records why a missing topic that a client has asked for could not be created on first use.
@@ -288,8 +293,8 @@ impl Refusals {
     ) {
         let Ok(address) = client.address.parse() else { return };
         let key = Key::of(client, ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition, topic);
-        if let Some(series) = self.missing_topics.lock().note(address, key, now) {
-            series.fault = Some(cut(why));
+        if let Some(series) = self.missing_topics.lock().record(address, key, now) {
+            series.cause = Some(truncate_name(why));
         }
     }
 
@@ -299,7 +304,7 @@ impl Refusals {
         all.extend(self.requests.lock().list(now));
         let missing = self.missing_topics.lock().list(now);
         let is_missing = |topic: &str| !topic.is_empty() && image.topic(topic).is_none();
-        for mut refusal in missing.into_iter().filter(|it| is_missing(&it.error.topic)) {
+        for mut refusal in missing.into_iter().filter(|refusal| is_missing(&refusal.error.topic)) {
             if let Some(other) = image.topics().colliding_with(&refusal.error.topic) {
                 refusal.colliding_topic = other.to_string();
                 // The reason has that name too, and not every reader may see it.
@@ -308,7 +313,7 @@ impl Refusals {
             all.push(refusal);
         }
         // A finding must not present the shared entry as the name of a client.
-        for refusal in all.iter_mut().filter(|it| it.client.client_id == OTHERS) {
+        for refusal in all.iter_mut().filter(|refusal| refusal.client.client_id == OTHERS) {
             refusal.client.client_id.clear();
         }
         all
@@ -335,24 +340,26 @@ impl Refusals {
     }
 }
 
-fn cut(name: &str) -> String {
+fn truncate_name(name: &str) -> String {
     name[..name.floor_char_boundary(NAME_BYTES_MAX)].to_owned()
 }
 
 impl Table {
     /// Counts a refusal. Returns its series, or `None` if the table is full.
-    fn note(&mut self, address: IpAddr, mut key: Key, now: Instant) -> Option<&mut Series> {
-        self.sweep(now);
+    fn record(&mut self, address: IpAddr, mut key: Key, now: Instant) -> Option<&mut Series> {
+        self.evict_idle(now);
         let is_login = key.api == ApiKey::SaslAuthenticate as i16;
         let owner = if is_login { String::new() } else { key.principal.clone() };
-        let place = (owner, address.to_canonical());
-        if !self.by_address.contains_key(&place) && self.addresses_of(&place.0) >= ADDRESSES_MAX {
+        let owner_and_address = (owner, address.to_canonical());
+        if !self.by_address.contains_key(&owner_and_address)
+            && self.addresses_of(&owner_and_address.0) >= ADDRESSES_MAX
+        {
             return None;
         }
-        let known = self.by_address.entry(place).or_default();
-        let of_user = known.keys().filter(|it| it.principal == key.principal).count();
-        let is_crowded = of_user >= NAMED_MAX || known.len() >= ENTRIES_MAX - NAMED_MAX;
-        if is_crowded && !known.contains_key(&key) {
+        let known = self.by_address.entry(owner_and_address).or_default();
+        let of_user = known.keys().filter(|other| other.principal == key.principal).count();
+        let is_nearly_full = of_user >= NAMED_MAX || known.len() >= ENTRIES_MAX - NAMED_MAX;
+        if is_nearly_full && !known.contains_key(&key) {
             key.client_id = OTHERS.into();
             key.topic.clear();
             key.group.clear();
@@ -361,35 +368,36 @@ impl Table {
             return None;
         }
         let series = known.entry(key).or_insert_with(|| Series::new(now));
-        series.note(now);
+        series.record(now);
         Some(series)
     }
 
     fn addresses_of(&self, owner: &str) -> usize {
         let first = (owner.to_owned(), IpAddr::V4(Ipv4Addr::UNSPECIFIED));
-        self.by_address.range(first..).take_while(|((its, _), _)| its == owner).count()
+        self.by_address.range(first..).take_while(|((other, _), _)| other == owner).count()
     }
 
-    /// Drops old refusals, at most once per second. While room is scarce, they are dropped as soon
-    /// as their series has ended.
-    fn sweep(&mut self, now: Instant) {
-        if now.since(self.swept_at) < Duration::from_secs(1) {
+    /// Drops old refusals, at most once per second. While the table is nearly full, they are
+    /// dropped as soon as their series has ended.
+    fn evict_idle(&mut self, now: Instant) {
+        if now.since(self.evicted_at) < Duration::from_secs(1) {
             return;
         }
-        self.swept_at = now;
-        let is_crowded = self.by_address.len() > ADDRESSES_MAX / 2;
+        self.evicted_at = now;
+        let is_nearly_full = self.by_address.len() > ADDRESSES_MAX / 2;
         self.by_address.retain(|_, known| {
-            let kept = if is_crowded || known.len() >= NAMED_MAX { PAUSE_MAX } else { KEPT_FOR };
+            let kept =
+                if is_nearly_full || known.len() >= NAMED_MAX { PAUSE_MAX } else { KEPT_FOR };
             known.retain(|_, series| series.meter.read(now).idle_ms <= kept.as_millis() as i64);
             !known.is_empty()
         });
     }
 
     fn list(&mut self, now: Instant) -> Vec<Refusal> {
-        self.sweep(now);
+        self.evict_idle(now);
         let mut all = Vec::new();
         for ((_, address), known) in &self.by_address {
-            for (key, series) in known.iter().filter(|(_, series)| !series.is_repaired()) {
+            for (key, series) in known.iter().filter(|(_, series)| !series.is_resolved()) {
                 let Key {
                     principal,
                     client_id,
@@ -401,7 +409,7 @@ impl Table {
                     is_configured_user,
                 } = key.clone();
                 let timing = series.meter.read(now);
-                let reason = series.fault.clone().unwrap_or(reason);
+                let reason = series.cause.clone().unwrap_or(reason);
                 let client = ClientName { address: address.to_string(), principal, client_id };
                 let error = ClientError { api, code, topic, reason, age_ms: timing.idle_ms };
                 let colliding_topic = String::new();
@@ -426,12 +434,12 @@ mod tests {
     #[test]
     fn a_user_with_many_addresses_does_not_hide_the_refusals_of_another() {
         let mut table = Table::default();
-        let mut is_noted = |principal: &str, address: u32| {
+        let mut is_recorded = |principal: &str, address: u32| {
             let key = Key { principal: principal.into(), ..Key::default() };
-            table.note(Ipv4Addr::from(address).into(), key, Instant::default()).is_some()
+            table.record(Ipv4Addr::from(address).into(), key, Instant::default()).is_some()
         };
-        let noted = (0..1_000).filter(|address| is_noted("User:eve", *address)).count();
-        assert_eq!(noted, ADDRESSES_MAX);
-        assert!(is_noted("User:ada", 1_000));
+        let recorded = (0..1_000).filter(|address| is_recorded("User:eve", *address)).count();
+        assert_eq!(recorded, ADDRESSES_MAX);
+        assert!(is_recorded("User:ada", 1_000));
     }
 }

@@ -56,7 +56,7 @@ pub enum Action {
 
 impl Requesters {
     /// Records that a client was authorized for a resource, if its request changes something.
-    pub(super) fn note(
+    pub(super) fn record(
         &self,
         now: impl FnOnce() -> Instant,
         client: &Client,
@@ -72,8 +72,8 @@ impl Requesters {
             ApiKey::AlterPartitionReassignments => Action::Reassign,
             _ => return,
         };
-        let only_looks = matches!(operation, Operation::Describe | Operation::DescribeConfigs);
-        if only_looks || name.len() > NAME_BYTES_MAX {
+        let is_read_only = matches!(operation, Operation::Describe | Operation::DescribeConfigs);
+        if is_read_only || name.len() > NAME_BYTES_MAX {
             return;
         }
         let name = (resource != ResourceType::Cluster).then(|| name.to_owned());

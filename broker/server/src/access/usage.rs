@@ -1,4 +1,4 @@
-//! Measures recent use: a rate, and the time for which a client was held back.
+//! Measures recent use: a rate, and the time for which a client was throttled.
 
 use std::time::Duration;
 

@@ -2,8 +2,8 @@
 //! when they stop.
 //!
 //! The list of clients soon forgets those that have left, which are the ones that matter here.
-//! Clients invent their own names, so each writer is charged to its tenant. The timing of a topic
-//! as a whole does not depend on that.
+//! Clients invent their own names, so the memory of each writer is reserved from its tenant's pool.
+//! The timing of a topic as a whole does not depend on that.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -27,61 +27,61 @@ use crate::telemetry::choices::MemoryCategory;
 const WRITER_BYTES: usize = 512;
 /// The time for which a writer that is not steady is remembered.
 const KEPT_FOR: Duration = Duration::from_secs(600);
-/// The number of topics in one review. Further ones take turns.
-const REVIEWED_MAX: usize = 1_000;
+/// The maximum number of topics in one refresh. The next one continues with the rest.
+const REFRESHED_MAX: usize = 1_000;
 
 /// The writers of the topics that this broker leads, or has led.
 #[derive(Debug, Default)]
 pub(crate) struct Writers {
-    topics: SharedMutex<BTreeMap<TopicId, Written>>,
-    /// The topic after which the next review begins.
-    reviewed: SharedMutex<Option<TopicId>>,
+    topics: SharedMutex<BTreeMap<TopicId, TopicWriters>>,
+    /// The topic after which the next refresh begins.
+    cursor: SharedMutex<Option<TopicId>>,
 }
 
 /// The writes to one topic.
 #[derive(Clone, Debug)]
-struct Written {
+struct TopicWriters {
     all: TimingMeter,
     writers: SmallMap<Arc<ClientName>, (TimingMeter, Arc<Reservation>)>,
-    /// The last time at which a writer found no room.
-    crowded_at: Option<Instant>,
-    /// The sum of its leader epochs at the last review.
+    /// The last time at which a writer was not tracked for lack of memory.
+    untracked_writer_at: Option<Instant>,
+    /// The sum of its leader epochs at the last refresh.
     epochs: Option<i64>,
     /// The last time at which a leader was new or missing.
-    unsettled_at: Instant,
+    leader_changed_at: Instant,
 }
 
 impl Writers {
     /// Records a write. One call in each second is enough.
-    pub(crate) fn note(&self, topic: TopicId, activity: &Activity, now: Instant) {
+    pub(crate) fn record(&self, topic: TopicId, activity: &Activity, now: Instant) {
         let client = &activity.name;
         if is_broker(client) {
             return;
         }
         let memory_pool = activity.memory_pool();
         let mut topics = self.topics.lock();
-        let written = topics.entry(topic).or_insert_with(|| Written::new(now));
-        written.all.note(now, PERIOD);
-        if let Some((writer, _)) = written.writers.get_mut(client) {
-            writer.note(now, PERIOD);
+        let entry = topics.entry(topic).or_insert_with(|| TopicWriters::new(now));
+        entry.all.record(now, PERIOD);
+        if let Some((writer, _)) = entry.writers.get_mut(client) {
+            writer.record(now, PERIOD);
         } else if client.client_id != OTHERS && tracking_budget::covers(memory_pool, WRITER_BYTES) {
             let reservation = Arc::new(memory_pool.reserve(MemoryCategory::Activity, WRITER_BYTES));
-            written.writers.insert(Arc::clone(client), (TimingMeter::new(now), reservation));
+            entry.writers.insert(Arc::clone(client), (TimingMeter::new(now), reservation));
         } else {
-            written.crowded_at = Some(now);
+            entry.untracked_writer_at = Some(now);
         }
     }
 
-    /// Notes the changes of leaders, and forgets deleted topics and old writers.
-    pub(crate) fn review(&self, image: &Image, now: Instant) {
-        let mut reviewed = self.reviewed.lock();
+    /// Records the changes of leaders, and forgets deleted topics and old writers.
+    pub(crate) fn refresh(&self, image: &Image, now: Instant) {
+        let mut cursor = self.cursor.lock();
         let mut topics = self.topics.lock();
-        let rest = (reviewed.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-        let ids = Vec::from_iter(topics.range(rest).map(|(id, _)| *id).take(REVIEWED_MAX));
-        *reviewed = ids.get(REVIEWED_MAX - 1).copied();
+        let rest = (cursor.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        let ids = Vec::from_iter(topics.range(rest).map(|(id, _)| *id).take(REFRESHED_MAX));
+        *cursor = ids.get(REFRESHED_MAX - 1).copied();
         for id in ids {
             match image.topics().by_id(id).zip(topics.get_mut(&id)) {
-                Some((topic, written)) => written.review(topic, now),
+                Some((topic, entry)) => entry.refresh(topic, now),
                 None => drop(topics.remove(&id)),
             }
         }
@@ -89,19 +89,19 @@ impl Writers {
 
     /// Describes the writes to one topic, if it has any.
     pub(crate) fn of(&self, topic: &Topic, now: Instant) -> Option<TopicWrites> {
-        let mut written = self.topics.lock().get(&topic.id)?.clone();
-        written.review(topic, now);
-        Some(written.describe(topic, now))
+        let mut entry = self.topics.lock().get(&topic.id)?.clone();
+        entry.refresh(topic, now);
+        Some(entry.describe(topic, now))
     }
 
     /// Describes the writes to each topic.
     pub(crate) fn list(&self, image: &Image, now: Instant) -> Vec<TopicWrites> {
         // Producers wait for the lock, so the names are copied without it.
         let topics = self.topics.lock().clone();
-        let describe = |(id, mut written): (TopicId, Written)| {
+        let describe = |(id, mut entry): (TopicId, TopicWriters)| {
             let topic = image.topics().by_id(id)?;
-            written.review(topic, now);
-            Some(written.describe(topic, now))
+            entry.refresh(topic, now);
+            Some(entry.describe(topic, now))
         };
         topics.into_iter().filter_map(describe).collect()
     }
@@ -114,23 +114,23 @@ pub(super) fn is_broker(ClientName { client_id: id, .. }: &ClientName) -> bool {
         || (id.starts_with("broker-") && id.ends_with("-dead-letters"))
 }
 
-impl Written {
+impl TopicWriters {
     fn new(now: Instant) -> Self {
         Self {
             all: TimingMeter::new(now),
             writers: SmallMap::default(),
-            crowded_at: None,
+            untracked_writer_at: None,
             epochs: None,
-            unsettled_at: now,
+            leader_changed_at: now,
         }
     }
 
-    fn review(&mut self, topic: &Topic, now: Instant) {
+    fn refresh(&mut self, topic: &Topic, now: Instant) {
         let epochs =
             topic.partitions.iter().map(|partition| i64::from(partition.leader_epoch.get())).sum();
         let has_changed = self.epochs.replace(epochs).is_some_and(|before| before != epochs);
         if has_changed || topic.partitions.iter().any(|partition| partition.leader.is_none()) {
-            self.unsettled_at = now;
+            self.leader_changed_at = now;
         }
         self.writers.retain(|_, (writer, _)| {
             let timing = writer.read(now);
@@ -151,9 +151,11 @@ impl Written {
         TopicWrites {
             topic: topic.name.to_string(),
             timing: self.all.read(now),
-            settled_ms: now.since(self.unsettled_at).as_millis() as i64,
+            settled_ms: now.since(self.leader_changed_at).as_millis() as i64,
             writers: writers.collect(),
-            has_untracked_writers: self.crowded_at.is_some_and(|at| now.since(at) < KEPT_FOR),
+            has_untracked_writers: self
+                .untracked_writer_at
+                .is_some_and(|at| now.since(at) < KEPT_FOR),
         }
     }
 }

@@ -56,7 +56,7 @@ impl Broker {
     /// Returns this broker's facts. The backlogs are those of each group's last sample.
     pub(crate) fn describe_pipelines(&self) -> Pipelines {
         let now = self.node.platform.clock.instant();
-        let backlogs = self.coordinators.troubled_backlogs();
+        let backlogs = self.coordinators.backlogs_needing_attention();
         let image = self.image();
         let are_commits_synced = !sets_write_caching(&image, TopicName::CONSUMER_OFFSETS);
         Pipelines {

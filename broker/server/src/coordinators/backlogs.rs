@@ -1,6 +1,6 @@
 //! The lag of groups as a time. A leader knows when its records were written and when they expire.
-//! A coordinator adds what it has seen of each group over time; that memory is soft, and a new
-//! coordinator starts from the times of the last commits.
+//! A coordinator adds what it has seen of each group over time; that history is soft state, and a
+//! new coordinator starts from the times of the last commits.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ const TREND_WINDOW_MS: i64 = 60_000;
 const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the lists is remembered. Its coordinator may
 /// only have been slow.
-const MEMORY_MS: i64 = 300_000;
+const RETAINED_MS: i64 = 300_000;
 /// The time for which a group must have been active to be more than an experiment.
 const BRIEF_MS: i64 = 45_000;
 /// The time for which a group counts as active after it was seen to have members, or to commit.
@@ -32,8 +32,8 @@ const ACTIVE_MS: i64 = 600_000;
 
 impl Coordinators {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose
-    /// leader responds within `wait`. Each call is a sample for the trend of the groups, and reports
-    /// the records that they have lost since the last one.
+    /// leader responds within `wait`. Each call is a sample for the trend of the groups, and
+    /// reports the records that they have lost since the last one.
     pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
         Box::pin(async move {
             let mut groups = positions::describe(self, self.list_sampled_groups().await).await;
@@ -71,8 +71,8 @@ impl Coordinators {
     }
 
     /// Returns the backlogs that needed attention in the last sample of each group.
-    pub(crate) fn troubled_backlogs(&self) -> Vec<Backlog> {
-        self.backlogs.lock().troubled()
+    pub(crate) fn backlogs_needing_attention(&self) -> Vec<Backlog> {
+        self.backlogs.lock().needing_attention()
     }
 
     fn report_loss(&self, backlog: &Backlog, records: i64) {
@@ -91,7 +91,7 @@ impl Coordinators {
     }
 }
 
-/// The memory of a coordinator.
+/// The history of the groups that this broker has sampled.
 #[derive(Debug, Default)]
 pub(super) struct Backlogs {
     groups: BTreeMap<String, GroupHistory>,
@@ -109,10 +109,10 @@ struct GroupHistory {
     active_at: i64,
     /// The time of the last sample that found a member, or a commit since the sample before.
     seen_active_at: Option<i64>,
-    /// Boxed, because a node of the map has headroom for eleven topics, and most groups have one.
+    /// Boxed, because a node of the map has space for eleven topics, and most groups have one.
     topics: BTreeMap<TopicName, Box<TopicHistory>>,
-    /// The troubled backlogs of its last sample.
-    troubled: Box<[Backlog]>,
+    /// The backlogs that needed attention in its last sample.
+    needing_attention: Box<[Backlog]>,
 }
 
 #[derive(Debug, Default)]
@@ -143,36 +143,37 @@ struct PartitionHistory {
 }
 
 impl Backlogs {
-    /// Returns the troubled backlogs of each group's last sample.
-    fn troubled(&self) -> Vec<Backlog> {
-        self.groups.values().flat_map(|memory| memory.troubled.iter().cloned()).collect()
+    /// Returns the backlogs that needed attention in each group's last sample.
+    fn needing_attention(&self) -> Vec<Backlog> {
+        self.groups.values().flat_map(|history| history.needing_attention.iter().cloned()).collect()
     }
 
     /// Returns whether a group has members, or has recently had members or committed.
     pub(super) fn is_active(&self, listed: &ListedGroup, now: i64) -> bool {
-        let seen_at = self.groups.get(&*listed.group).and_then(|memory| memory.seen_active_at);
+        let seen_at = self.groups.get(&*listed.group).and_then(|history| history.seen_active_at);
         listed.state != GroupState::Empty.name()
             || seen_at.is_some_and(|at| (now - at).abs() < ACTIVE_MS)
     }
 
-    /// Drops the troubles of the groups that a sorted list lacks, and their memory after a while.
+    /// Drops the reported backlogs of the groups that are not in a sorted list, and their whole
+    /// history after a while.
     fn keep_only(&mut self, listed: &[ListedGroup], now: i64) {
-        self.groups.retain(|id, memory| {
+        self.groups.retain(|id, history| {
             if listed.binary_search_by(|it| it.group.as_str().cmp(id.as_str())).is_ok() {
-                memory.missing_since = None;
+                history.missing_since = None;
                 return true;
             }
-            memory.troubled = Box::default();
-            (now - *memory.missing_since.get_or_insert(now)).abs() < MEMORY_MS
+            history.needing_attention = Box::default();
+            (now - *history.missing_since.get_or_insert(now)).abs() < RETAINED_MS
         });
     }
 
     /// Sets the first end of each position without an offset, if an earlier sample has seen it.
     fn add_first_ends(&self, groups: &mut [Group]) {
         for group in groups {
-            let Some(memory) = self.groups.get(&*group.id) else { continue };
+            let Some(history) = self.groups.get(&*group.id) else { continue };
             for at in group.positions.iter_mut().filter(|position| !position.is_committed) {
-                let topic = memory.topics.get(&at.topic);
+                let topic = history.topics.get(&at.topic);
                 at.first_end = topic.and_then(|it| it.first_ends.get(&at.partition)).copied();
             }
         }
@@ -182,17 +183,17 @@ impl Backlogs {
     /// a group, a topic and the number of records that it has just lost there.
     fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
         for group in groups {
-            let memory = self.groups.entry(group.id.to_string()).or_default();
-            memory.record_activity(group, now);
+            let history = self.groups.entry(group.id.to_string()).or_default();
+            history.record_activity(group, now);
             // A rebalance hides the assignments, but does not end the wait of a group without
             // offsets.
             let is_between_assignments =
-                group.positions.is_empty() && now - memory.active_at < MEMORY_MS;
+                group.positions.is_empty() && now - history.active_at < RETAINED_MS;
             if group.has_all_positions && !is_between_assignments {
-                group.backlogs = memory.backlogs(group, now, &mut report_loss);
+                group.backlogs = history.backlogs(group, now, &mut report_loss);
             }
             group.positions.retain(|position| position.is_committed);
-            memory.troubled = group
+            history.needing_attention = group
                 .backlogs
                 .iter()
                 .filter(|backlog| backlog.needs_attention())
@@ -335,20 +336,20 @@ impl TopicHistory {
                 is_in_gap: false,
             };
             self.partitions.insert_if_absent(at.partition, unseen);
-            let memory = self.partitions.get_mut(&at.partition).expect("it was just inserted");
-            let lost = memory.update(at, (*start, *lag), first.is_some(), now);
+            let history = self.partitions.get_mut(&at.partition).expect("it was just inserted");
+            let lost = history.update(at, (*start, *lag), first.is_some(), now);
             if lost > 0 {
                 self.deleted_unread += lost;
                 self.lost_at = Some(now);
             }
             backlog.lag += lag;
             backlog.uncommitted_lag += if at.is_committed { 0 } else { *lag };
-            backlog.is_in_gap |= memory.is_in_gap;
-            let stalled_ms = memory.waiting_since.map_or(0, |since| now - since);
+            backlog.is_in_gap |= history.is_in_gap;
+            let stalled_ms = history.waiting_since.map_or(0, |since| now - since);
             if stalled_ms > backlog.stalled_ms {
                 let index = at.partition.get();
                 backlog.stalled_ms = stalled_ms;
-                backlog.blocked_partition = memory.blocker.and(Some(index));
+                backlog.blocked_partition = history.blocker.and(Some(index));
                 backlog.uncommitted_partition = (!at.is_committed).then_some(index);
             }
         }

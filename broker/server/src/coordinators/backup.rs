@@ -32,12 +32,16 @@ fn copy<M: PartitionMachine + 'static>(
     coordinators: &CoordinatorMap<M>,
     select: fn(&M) -> Vec<M::Record>,
 ) -> Vec<(CoordinatorBackup, Vec<M::Record>)> {
-    let copies = coordinators.all().into_iter().filter_map(|it| {
-        let topic = it.hosted.id.topic.clone();
-        let partition = it.hosted.id.partition;
-        let backup =
-            CoordinatorBackup { topic, partition, leader_epoch: it.epoch, records: Vec::new() };
-        Some((backup, it.inspect(select)?))
+    let copies = coordinators.all().into_iter().filter_map(|coordinator| {
+        let topic = coordinator.hosted.id.topic.clone();
+        let partition = coordinator.hosted.id.partition;
+        let backup = CoordinatorBackup {
+            topic,
+            partition,
+            leader_epoch: coordinator.epoch,
+            records: Vec::new(),
+        };
+        Some((backup, coordinator.inspect(select)?))
     });
     copies.collect()
 }

@@ -1,5 +1,5 @@
 //! The transaction coordinators' part in a backup, which is consistent only if no transaction
-//! commits while it is noted.
+//! commits while its snapshot is taken.
 //!
 //! A hold delays commits, which makes that likely. Only the comparison of two [`QuiescentState`]s
 //! makes it safe.
@@ -22,12 +22,12 @@ const HOLD_MAX: Duration = Duration::from_millis(500);
 
 type Running = RunningCoordinator<txn::Coordinator>;
 
-/// The place where requests to commit wait during a hold.
+/// Blocks requests to commit during a hold.
 #[derive(Debug, Default)]
 pub(crate) struct CommitGate {
     /// The deadline of each [`GateGuard`].
     deadlines: watch::Sender<Vec<Instant>>,
-    /// True if there is any.
+    /// True if there is any guard.
     is_closed: AtomicBool,
 }
 
@@ -43,7 +43,7 @@ struct GateGuard {
 pub(crate) struct CommitHold {
     transactions: Arc<Transactions>,
     drained: Vec<(PartitionIndex, QuiescentState)>,
-    _closure: GateGuard,
+    _guard: GateGuard,
 }
 
 /// The state of a coordinator in which no commit writes its markers.
@@ -66,7 +66,8 @@ impl CommitGate {
     pub(crate) async fn pass(&self) {
         let Some(until) = self.deadlines.borrow().iter().max().copied() else { return };
         let mut deadlines = self.deadlines.subscribe();
-        let opened = deadlines.wait_for(|all| all.iter().all(|it| *it <= Instant::now()));
+        let opened =
+            deadlines.wait_for(|all| all.iter().all(|deadline| *deadline <= Instant::now()));
         drop(timeout_at(until, opened).await);
     }
 
@@ -98,12 +99,14 @@ impl Coordinators {
     /// Delays new commits, and waits until the earlier ones have written their markers. Both end
     /// after [`HOLD_MAX`].
     pub(crate) async fn hold_commits(self: &Arc<Self>) -> CommitHold {
-        let closure = self.commit_gate.close();
+        let guard = self.commit_gate.close();
         let transactions = Arc::clone(&self.transactions);
-        let _ = timeout_at(closure.until, drain(&transactions)).await;
-        let read = |it: &Arc<Running>| Some((it.hosted.id.partition, QuiescentState::of(it)?));
+        let _ = timeout_at(guard.until, drain(&transactions)).await;
+        let read = |coordinator: &Arc<Running>| {
+            Some((coordinator.hosted.id.partition, QuiescentState::of(coordinator)?))
+        };
         let drained = transactions.all().iter().filter_map(read).collect();
-        CommitHold { transactions, drained, _closure: closure }
+        CommitHold { transactions, drained, _guard: guard }
     }
 }
 
@@ -132,8 +135,9 @@ impl QuiescentState {
 /// that has just passed the gate.
 async fn drain(transactions: &Transactions) {
     let mut steps = transactions.changed.subscribe();
-    let is_committing =
-        |it: &Arc<Running>| it.inspect(txn::Coordinator::completed_commits) == Some(None);
+    let is_committing = |coordinator: &Arc<Running>| {
+        coordinator.inspect(txn::Coordinator::completed_commits) == Some(None)
+    };
     while transactions.all().iter().any(is_committing) {
         steps.changed().await.expect("the coordinators hold the sender");
     }

@@ -18,7 +18,8 @@ const WINDOW: Duration = Duration::from_secs(10);
 const LIMITING_PERCENT: u128 = 50;
 /// The number of such windows in a row that are reported.
 const WINDOWS_MIN: u32 = 2;
-/// The maximum number of connections that are measured. The others take turns.
+/// The maximum number of connections that are measured. The others are measured when a slot becomes
+/// free.
 const CONNECTIONS_MAX: usize = 1_000;
 /// The length above which a group's id is not kept, in bytes.
 const GROUP_BYTES_MAX: usize = 249;
@@ -30,7 +31,7 @@ pub(crate) struct CommitWaits(Mutex<Meters>);
 #[derive(Debug, Default)]
 struct Meters {
     by_connection: BTreeMap<SocketAddr, Meter>,
-    swept_at: Instant,
+    evicted_at: Instant,
 }
 
 #[derive(Debug, Default)]
@@ -59,8 +60,8 @@ impl CommitWaits {
         end: Instant,
     ) {
         let mut meters = self.0.lock();
-        if end.since(meters.swept_at) >= 2 * WINDOW {
-            meters.swept_at = end;
+        if end.since(meters.evicted_at) >= 2 * WINDOW {
+            meters.evicted_at = end;
             meters.by_connection.retain(|_, meter| meter.may_be_limited(end));
         }
         let has_headroom = meters.by_connection.len() < CONNECTIONS_MAX;

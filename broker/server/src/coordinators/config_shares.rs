@@ -1,4 +1,4 @@
-//! The shares that tenants hold of the headroom for group configurations
+//! Divides the capacity for group configurations fairly among tenants
 //! (docs/decisions/abandoned-state.md).
 //!
 //! The controller limits the total, but the metadata names no owner. So each broker counts what a
@@ -45,11 +45,11 @@ impl ConfigShares {
         let image = node.image();
         // This returns the headroom of deleted configurations, and of changes that have failed.
         *share.0 = image.configs().total_weight(ResourceKind::Group).min(*share.0);
-        for one in requested {
-            let Ok((resource, values)) = &*one else { continue };
+        for change in requested {
+            let Ok((resource, values)) = &*change else { continue };
             let grown = share.grow(image.configs(), resource, values.iter().map(key_value));
             if let Err(refusal) = grown {
-                *one = Err(refusal);
+                *change = Err(refusal);
             }
         }
         Some(share)
@@ -79,7 +79,7 @@ impl ConfigShare {
         let held = *self.0 + more;
         let total = configs.total_weight(ResourceKind::Group) + more;
         if more > 0 && held + total.max(held) > Configs::WEIGHT_MAX {
-            let message = "This user has no room for more group configurations; delete those that are no longer needed.";
+            let message = "This user has reached the limit for group configurations; delete those that are no longer needed.";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
         *self.0 = held;

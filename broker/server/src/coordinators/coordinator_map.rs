@@ -191,8 +191,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         self.call_if(coordinator, input, |_, _| true)
     }
 
-    /// Like [`Self::call_at`], but first lets `has_headroom` charge the request, under the same
-    /// lock. Clients retry a request without headroom.
+    /// Like [`Self::call_at`], but first lets `has_headroom` reserve memory for the request, under
+    /// the same lock. Clients retry a request without headroom.
     pub(super) fn call_if(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
@@ -251,7 +251,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         });
         let known = self.coordinators.write().insert(hosted.id.partition, Arc::clone(&coordinator));
         if let Some(known) = known {
-            known.give_up();
+            known.end_term();
         }
         let all = Arc::clone(self);
         tokio::spawn(
@@ -263,7 +263,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     pub(crate) fn unload(&self, partition: PartitionIndex) {
         let known = self.coordinators.write().remove(&partition);
         if let Some(known) = known {
-            known.give_up();
+            known.end_term();
             self.reservations.mark_all_stale();
         }
     }
@@ -278,7 +278,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Stops all coordinators, at shutdown.
     pub(crate) fn unload_all(&self) {
         for coordinator in std::mem::take(&mut *self.coordinators.write()).into_values() {
-            coordinator.give_up();
+            coordinator.end_term();
         }
     }
 
@@ -319,7 +319,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let read = self.workers.run(load).await;
         let Ok(loaded) = read else {
             error!(partition = %coordinator.hosted.id, "cannot load the partition of a {}; the coordinator is not available", M::NAME);
-            return coordinator.give_up();
+            return coordinator.end_term();
         };
         // Topics in the loaded records may have been deleted while there was no coordinator.
         let topics = loaded.iter().flat_map(Loader::topics).collect();
@@ -419,7 +419,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         !partition.has_lost_lease(&self.lease.current()) && state.term.is_available(&partition)
     }
 
-    fn give_up(&self) {
+    fn end_term(&self) {
         self.is_unloaded.store(true, Ordering::Release);
         if let Some(mut state) = self.lock_with(LockTimeout::Brief) {
             let mut outputs = Vec::new();

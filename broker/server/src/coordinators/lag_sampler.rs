@@ -1,7 +1,7 @@
 //! Samples the lag of groups in the background, with a fixed budget for each tick.
 //!
-//! The groups take turns. Those without members or commits have a small budget of their own, so
-//! that any number of them costs little, and does not delay the others.
+//! The groups are sampled round-robin. Those without members or commits have a small budget of
+//! their own, so that any number of them costs little, and does not delay the others.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +13,8 @@ use super::positions::{self, Group};
 
 /// The number of offsets of active groups that a tick samples, on average.
 const ACTIVE_OFFSETS: usize = 5_000;
-/// The same for resting groups. Their leaders read a few kilobytes for each.
-const RESTING_OFFSETS: usize = 64;
+/// The same for idle groups. Their leaders read a few kilobytes for each.
+const IDLE_OFFSETS: usize = 64;
 /// The number of groups that a tick lists, on average. More groups are listed less often.
 const LISTED_GROUPS: usize = 1_000;
 /// The number of steps in which a budget is spent, because the size of a group is known only after
@@ -26,22 +26,22 @@ const STEPS: usize = 8;
 pub struct LagSampler {
     ticks_until_listing: usize,
     active: RoundRobin,
-    resting: RoundRobin,
+    idle: RoundRobin,
 }
 
-/// Groups that take turns.
+/// A list of groups, and the round-robin position in it.
 #[derive(Debug, Default)]
 struct RoundRobin {
     /// Sorted by id.
     groups: Vec<ListedGroup>,
-    /// The group that had the last turn.
+    /// The group that was sampled last.
     last: Option<GroupId>,
     /// The number of offsets by which earlier ticks have exceeded their budgets.
-    debt: usize,
+    overrun: usize,
 }
 
 impl LagSampler {
-    /// Like [`Coordinators::groups_with_lag`], for the groups whose turn it is.
+    /// Like [`Coordinators::groups_with_lag`], for the next groups in round-robin order.
     pub async fn tick(&mut self, coordinators: &Arc<Coordinators>, wait: Duration) -> Vec<Group> {
         if self.ticks_until_listing == 0 {
             self.list(coordinators).await;
@@ -50,7 +50,7 @@ impl LagSampler {
         }
         let describe = |listed: Vec<ListedGroup>| positions::describe(coordinators, listed);
         let mut groups = self.active.take(ACTIVE_OFFSETS, describe).await;
-        groups.extend(self.resting.take(RESTING_OFFSETS, describe).await);
+        groups.extend(self.idle.take(IDLE_OFFSETS, describe).await);
         coordinators.add_lag(&mut groups, wait).await;
         groups
     }
@@ -60,7 +60,7 @@ impl LagSampler {
         self.ticks_until_listing = listed.len() / LISTED_GROUPS;
         let now = coordinators.node.date().get();
         let backlogs = coordinators.backlogs.lock();
-        (self.active.groups, self.resting.groups) =
+        (self.active.groups, self.idle.groups) =
             listed.into_iter().partition(|group| backlogs.is_active(group, now));
     }
 }
@@ -77,18 +77,18 @@ impl RoundRobin {
         let mut next = first;
         let end = first + self.groups.len();
         let mut groups = Vec::new();
-        while next < end && self.debt < budget {
-            let turns = next..end.min(next + budget / STEPS);
-            next = turns.end;
+        while next < end && self.overrun < budget {
+            let positions = next..end.min(next + budget / STEPS);
+            next = positions.end;
             let listed =
-                Vec::from_iter(turns.map(|at| self.groups[at % self.groups.len()].clone()));
+                Vec::from_iter(positions.map(|at| self.groups[at % self.groups.len()].clone()));
             self.last = listed.last().map(|listed| listed.group.clone());
             let asked = listed.len();
             let described = describe(listed).await;
-            self.debt += asked.max(described.iter().map(|group| group.positions.len()).sum());
+            self.overrun += asked.max(described.iter().map(|group| group.positions.len()).sum());
             groups.extend(described);
         }
-        self.debt = self.debt.saturating_sub(budget);
+        self.overrun = self.overrun.saturating_sub(budget);
         groups
     }
 }
@@ -128,7 +128,7 @@ mod tests {
             backlogs: Vec::new(),
         };
         let describe = |all: Vec<ListedGroup>| future::ready(all.into_iter().map(group).collect());
-        let groups = rotation.take(RESTING_OFFSETS, describe).now_or_never();
+        let groups = rotation.take(IDLE_OFFSETS, describe).now_or_never();
         groups.expect("nothing waits").into_iter().map(|group| group.id).collect()
     }
 
@@ -139,10 +139,10 @@ mod tests {
     }
 
     #[test]
-    fn many_groups_take_turns_within_the_budget() {
+    fn many_groups_rotate_within_the_budget() {
         for partitions in [1, 64] {
             let mut rotation = rotation(960);
-            let ticks = 960 * partitions as usize / RESTING_OFFSETS;
+            let ticks = 960 * partitions as usize / IDLE_OFFSETS;
             let sampled = Vec::from_iter((0..ticks).flat_map(|_| tick(&mut rotation, partitions)));
             assert_eq!((sampled.len(), BTreeSet::from_iter(&sampled).len()), (960, 960));
         }

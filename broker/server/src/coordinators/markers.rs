@@ -7,7 +7,7 @@
 //! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer
 //! reuses its epoch for the next transaction, so a repeated marker would end that transaction.
 //!
-//! A topic in the trash cannot take a marker. Its [history](engine::metadata::History) keeps it
+//! A topic in the trash cannot receive a marker. Its [history](engine::metadata::History) keeps it
 //! instead, before the transaction completes.
 
 use std::collections::btree_map::Entry;
@@ -102,11 +102,11 @@ async fn deliver(coordinators: &Coordinators, delivery: Delivery) {
             image.topic(TopicName::TRANSACTION_STATE).and_then(|one| one.partition(partition));
         state.is_some_and(|state| state.leader_epoch == epoch)
     };
-    let mut left = markers.partitions.clone();
+    let mut remaining = markers.partitions.clone();
     let mut backoff = BACKOFF_MIN;
     while is_ours() && coordinators.transactions.awaits(partition, &markers) {
-        left = write(coordinators, epoch.get(), &markers, left).await;
-        if left.is_empty() {
+        remaining = write(coordinators, epoch.get(), &markers, remaining).await;
+        if remaining.is_empty() {
             return coordinators.transactions.written(partition, markers);
         }
         tokio::time::sleep(backoff).await;
@@ -124,17 +124,17 @@ async fn write(
 ) -> BTreeSet<TopicPartition> {
     let image = coordinators.node.image();
     let mut leaders: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
-    let mut left = BTreeSet::new();
+    let mut remaining = BTreeSet::new();
     let missed = missed(&image, markers);
     for one in partitions {
         if missed.contains_key(&one.topic) {
-            left.insert(one);
+            remaining.insert(one);
             continue;
         }
         let known = image.topic(&one.topic).and_then(|topic| topic.partition(one.partition));
         match known.map(|partition| partition.leader) {
             Some(Some(leader)) => drop(leaders.entry(leader).or_default().insert(one)),
-            Some(None) => drop(left.insert(one)),
+            Some(None) => drop(remaining.insert(one)),
             None => {}
         }
     }
@@ -144,13 +144,13 @@ async fn write(
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
-                    let done = topic.partitions.iter().filter(|one| is_settled(one.error_code));
+                    let done = topic.partitions.iter().filter(|one| needs_no_retry(one.error_code));
                     done.map(|one| (topic.name.as_str(), one.partition_index))
                 });
                 let written: BTreeSet<(&str, i32)> = written.collect();
-                let is_left =
+                let is_remaining =
                     |one: &TopicPartition| !written.contains(&(&one.topic, one.partition.get()));
-                partitions.into_iter().filter(is_left).collect()
+                partitions.into_iter().filter(is_remaining).collect()
             }
             Err(_) => partitions,
         }
@@ -168,8 +168,8 @@ async fn write(
         }
     };
     let (unwritten, ()) = tokio::join!(join_all(writes), keep);
-    left.extend(unwritten.into_iter().flatten());
-    left
+    remaining.extend(unwritten.into_iter().flatten());
+    remaining
 }
 
 /// Returns the marker for each name in a transaction under which a deleted topic still lacks it.
@@ -189,7 +189,7 @@ fn missed(image: &Image, markers: &Markers) -> BTreeMap<TopicName, MissedMarker>
 }
 
 /// A partition with a newer producer epoch or coordinator epoch no longer needs this marker.
-fn is_settled(code: i16) -> bool {
+fn needs_no_retry(code: i16) -> bool {
     use ErrorCode::{InvalidProducerEpoch, TransactionCoordinatorFenced};
     let code = ErrorCode::from_code(code);
     code.is_some_and(|code| {

@@ -121,11 +121,13 @@ impl Coordinators {
     fn is_unloaded(&self, topic: &str, index: PartitionIndex) -> bool {
         match topic {
             TopicName::CONSUMER_OFFSETS => {
-                self.groups.at(index).and_then(|one| one.inspect(|_| ())).is_none()
+                self.groups.at(index).and_then(|coordinator| coordinator.inspect(|_| ())).is_none()
             }
-            TopicName::TRANSACTION_STATE => {
-                self.transactions.at(index).and_then(|one| one.inspect(|_| ())).is_none()
-            }
+            TopicName::TRANSACTION_STATE => self
+                .transactions
+                .at(index)
+                .and_then(|coordinator| coordinator.inspect(|_| ()))
+                .is_none(),
             _ => false,
         }
     }
@@ -135,14 +137,14 @@ impl Coordinators {
     pub fn unloaded_partitions(&self, topic: &str) -> Vec<PartitionIndex> {
         let image = self.node.image();
         let Some(known) = image.topic(topic) else { return Vec::new() };
-        let led = known.numbered().filter(|(_, one)| one.leader == Some(self.node.id));
+        let led = known.numbered().filter(|(_, partition)| partition.leader == Some(self.node.id));
         let led = led.map(|(index, _)| index);
         led.filter(|index| self.is_unloaded(topic, *index)).collect()
     }
 }
 
-/// Starts the delivery of transaction markers, and the settling of reservations. Each coordinator
-/// starts its own task when it is loaded.
+/// Starts the delivery of transaction markers, and the adjustment of memory reservations. Each
+/// coordinator starts its own task when it is loaded.
 pub(crate) fn start(coordinators: &Arc<Coordinators>, tasks: &Tasks) {
     let outbox = coordinators.markers.lock().take().expect("a broker starts once");
     tasks.spawn_critical(
@@ -150,7 +152,7 @@ pub(crate) fn start(coordinators: &Arc<Coordinators>, tasks: &Tasks) {
         markers::run(Arc::clone(coordinators), outbox),
     );
     tasks.spawn_restartable(
-        "the settling of coordinators' charges",
+        "the adjustment of coordinators' reservations",
         coordinators,
         reservations::run,
     );

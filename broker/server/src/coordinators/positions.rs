@@ -81,7 +81,7 @@ pub struct Position {
     /// The number of later records that a share group has finished.
     pub(super) finished: i64,
     /// The number of unfinished records after the committed offset; `None` unless the partition's
-    /// leader has reported its extent.
+    /// leader has reported its start and end offsets.
     pub lag: Option<i64>,
     /// The time of the commit, in milliseconds since 1970.
     pub(super) committed_at: i64,
@@ -201,13 +201,13 @@ fn group(
 async fn add_starts(coordinators: &Coordinators, group: &mut Group, share: &ShareGroup) {
     let image = coordinators.node.image();
     let mut names = Vec::new();
-    let mut places = Vec::new();
+    let mut keys = Vec::new();
     for (id, indexes) in share.partitions() {
         let Some(topic) = image.topics().by_id(id) else { continue };
         names.extend(indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(*index))));
-        places.extend(indexes.iter().map(|index| (id, *index)));
+        keys.extend(indexes.iter().map(|index| (id, *index)));
     }
-    let states = coordinators.share_progress(&group.id, &places, COORDINATOR_TIMEOUT).await;
+    let states = coordinators.share_progress(&group.id, &keys, COORDINATOR_TIMEOUT).await;
     group.has_all_positions = states.is_some();
     let started =
         names.into_iter().zip(states.unwrap_or_default()).filter(|(_, state)| state.start >= 0);

@@ -1,5 +1,5 @@
-//! The reservations for groups and transactional ids. The tenant that has last made one of them
-//! grow pays for all of it.
+//! The memory reservations for groups and transactional ids. The tenant that has last made one of
+//! them grow pays for all of it.
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a
 //! request that would add to it is refused. The reservations are soft state: after a coordinator
@@ -29,9 +29,9 @@ use crate::telemetry::choices::MemoryCategory;
 pub(super) const NO_HEADROOM: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 const CATEGORY: MemoryCategory = MemoryCategory::Coordinators;
 /// The interval at which the reservations follow the state that has expired or was deleted.
-const SETTLE_INTERVAL: Duration = Duration::from_secs(10);
-/// The number of ids that are measured before other tasks get a turn.
-const IDS_PER_TURN: usize = 100;
+const ADJUST_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of ids that are measured before the task yields.
+const IDS_PER_YIELD: usize = 100;
 
 /// The reservations for the coordinators of one kind.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(super) struct Reservations {
     stored: Arc<StoredState>,
     by_id: Mutex<BTreeMap<Arc<str>, StoredReservation>>,
     /// The ids whose reservations are estimates.
-    unsettled: Mutex<BTreeSet<Arc<str>>>,
+    estimated: Mutex<BTreeSet<Arc<str>>>,
     /// True if any reservation may be wrong.
     is_stale: AtomicBool,
 }
@@ -49,26 +49,27 @@ impl Reservations {
         Self {
             stored,
             by_id: Mutex::default(),
-            unsettled: Mutex::default(),
+            estimated: Mutex::default(),
             is_stale: AtomicBool::new(false),
         }
     }
 
-    /// Has all ids measured again. A machine that was dropped or replaced no longer reports its
-    /// changes.
+    /// Marks all ids to be measured again. A machine that was dropped or replaced no longer reports
+    /// its changes.
     pub(super) fn mark_all_stale(&self) {
         self.is_stale.store(true, Ordering::Release);
     }
 
-    /// Charges the ids that a coordinator has loaded, unless a tenant still pays for them.
+    /// Reserves memory for the ids that a coordinator has loaded, unless a tenant still pays for
+    /// them.
     pub(super) fn inherit(&self, footprints: Vec<(Arc<str>, usize)>) {
         for (id, bytes) in footprints {
             self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(CATEGORY, bytes));
         }
     }
 
-    /// Charges the growth that a request for `id` may cause. Returns `false` if the request must be
-    /// refused.
+    /// Reserves the growth that a request for `id` may cause. Returns `false` if the request must
+    /// be refused.
     pub(super) fn grow(&self, id: &Arc<str>, more: usize, tenant: &Tenant) -> bool {
         if more == 0 {
             return true;
@@ -87,7 +88,7 @@ impl Reservations {
         };
         if fits {
             by_id.insert(Arc::clone(id), StoredReservation::new(&memory_pool, CATEGORY, bytes));
-            self.unsettled.lock().insert(Arc::clone(id));
+            self.estimated.lock().insert(Arc::clone(id));
         }
         fits
     }
@@ -95,48 +96,49 @@ impl Reservations {
     /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a
     /// tenant, the last payer pays.
     pub(super) fn grow_to(&self, id: &Arc<str>, bytes: usize, tenant: Option<&Tenant>) -> bool {
-        let known = self.by_id.lock().get(id).map(|it| (it.bytes(), it.memory_pool().clone()));
-        let more = bytes.saturating_sub(known.as_ref().map_or(0, |(charged, _)| *charged));
+        let known =
+            self.by_id.lock().get(id).map(|held| (held.bytes(), held.memory_pool().clone()));
+        let more = bytes.saturating_sub(known.as_ref().map_or(0, |(reserved, _)| *reserved));
         let payer = tenant.or_else(|| known.as_ref().map(|(_, memory_pool)| memory_pool.tenant()));
         payer.is_none_or(|payer| self.grow(id, more, payer))
     }
 
     /// Sets each reservation that may be wrong to the footprint of its id, and drops those of ids
     /// that are gone from this broker.
-    async fn settle<M: PartitionMachine + 'static>(
+    async fn adjust<M: PartitionMachine + 'static>(
         &self,
         coordinators: &CoordinatorMap<M>,
         footprint: fn(&M, &str) -> usize,
     ) {
-        let ids = Vec::from_iter(self.take_unsettled(coordinators));
-        for ids in ids.chunks(IDS_PER_TURN) {
+        let ids = Vec::from_iter(self.take_estimated(coordinators));
+        for ids in ids.chunks(IDS_PER_YIELD) {
             for id in ids {
                 let bytes = match coordinators.of(id) {
                     None => Some(0),
                     // Each attempt would block this thread while the disk is slow.
                     Some(coordinator) if coordinator.hosted.monitor().is_hung() => None,
-                    Some(coordinator) => coordinator.inspect(|it| footprint(it, id)),
+                    Some(coordinator) => coordinator.inspect(|machine| footprint(machine, id)),
                 };
                 match bytes {
                     Some(bytes) => self.set(id, bytes),
-                    None => drop(self.unsettled.lock().insert(Arc::clone(id))),
+                    None => drop(self.estimated.lock().insert(Arc::clone(id))),
                 }
             }
             platform::wakes::yield_now().await;
         }
     }
 
-    fn take_unsettled<M: PartitionMachine + 'static>(
+    fn take_estimated<M: PartitionMachine + 'static>(
         &self,
         coordinators: &CoordinatorMap<M>,
     ) -> BTreeSet<Arc<str>> {
-        let mut ids = std::mem::take(&mut *self.unsettled.lock());
+        let mut ids = std::mem::take(&mut *self.estimated.lock());
         if self.is_stale.swap(false, Ordering::AcqRel) {
             ids.extend(self.by_id.lock().keys().cloned());
         }
         let all = coordinators.all();
-        let healthy = all.iter().filter(|it| !it.hosted.monitor().is_hung());
-        ids.extend(healthy.flat_map(|it| it.take_resized()));
+        let healthy = all.iter().filter(|coordinator| !coordinator.hosted.monitor().is_hung());
+        ids.extend(healthy.flat_map(|coordinator| coordinator.take_resized()));
         ids
     }
 
@@ -150,18 +152,21 @@ impl Reservations {
     }
 }
 
-/// Keeps the reservations true.
+/// Adjusts the reservations to the actual size of the state, until it is aborted.
 pub(super) async fn run(coordinators: Arc<Coordinators>) {
     let Coordinators { groups, transactions, .. } = &*coordinators;
     // After a panic, the ids that were being measured are forgotten.
     groups.reservations.mark_all_stale();
     transactions.reservations.mark_all_stale();
     loop {
-        sleep(SETTLE_INTERVAL).await;
-        groups.reservations.settle(groups, |it, id| it.footprint(&GroupId::new(id))).await;
+        sleep(ADJUST_INTERVAL).await;
+        groups
+            .reservations
+            .adjust(groups, |machine, id| machine.footprint(&GroupId::new(id)))
+            .await;
         transactions
             .reservations
-            .settle(transactions, |it, id| it.footprint(&TransactionalId::new(id)))
+            .adjust(transactions, |machine, id| machine.footprint(&TransactionalId::new(id)))
             .await;
     }
 }

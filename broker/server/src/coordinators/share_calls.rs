@@ -102,9 +102,9 @@ async fn call(
     key: &Key,
     request: Request,
 ) -> Result<Reply, ErrorCode> {
-    let place =
+    let location =
         coordinators.node.image().coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string());
-    match place.and_then(|(_, leader)| leader).ok_or(ErrorCode::CoordinatorNotAvailable)? {
+    match location.and_then(|(_, leader)| leader).ok_or(ErrorCode::CoordinatorNotAvailable)? {
         leader if leader == coordinators.node.id => {
             coordinators.call_share_coordinator(key.clone(), request).await
         }
@@ -153,18 +153,18 @@ async fn call_remote(
         }
         Request::Read { leader_epoch, epoch_starts } => {
             let reading = Reading { partition, leader_epoch, epoch_starts };
-            let it = send!(0, ReadShareGroupStateRequest, ReadStateData, reading);
-            let state_epoch = it.state_epoch;
-            let start = it.start_offset;
-            let batches = it.state_batches;
+            let result = send!(0, ReadShareGroupStateRequest, ReadStateData, reading);
+            let state_epoch = result.state_epoch;
+            let start = result.start_offset;
+            let batches = result.state_batches;
             let stored = Stored { state_epoch, leader_epoch, start, batches, finished: 0 };
             return Ok(Reply::State(stored));
         }
         Request::Summarize => {
             let reading = Reading { partition, ..Reading::default() };
-            let it = send!(1, ReadShareGroupStateSummaryRequest, ReadStateData, reading);
-            let StateSummary { state_epoch, leader_epoch, start_offset: start, .. } = it;
-            let finished = it.delivery_complete_count;
+            let result = send!(1, ReadShareGroupStateSummaryRequest, ReadStateData, reading);
+            let StateSummary { state_epoch, leader_epoch, start_offset: start, .. } = result;
+            let finished = result.delivery_complete_count;
             let batches = Vec::new();
             return Ok(Reply::State(Stored {
                 state_epoch,

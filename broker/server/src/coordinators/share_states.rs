@@ -33,17 +33,17 @@ impl Coordinators {
             .by_id(key.topic)
             .and_then(|topic| topic.partition(key.partition))
             .is_some();
-        let reply = match () {
-            () if key.group.is_empty()
-                || key.group.len() > GroupId::LENGTH_MAX
-                || key.partition.get() < 0 =>
-            {
-                Err(ErrorCode::InvalidRequest)
-            }
+        let is_valid = !key.group.is_empty()
+            && key.group.len() <= GroupId::LENGTH_MAX
+            && key.partition.get() >= 0;
+        let reply = if !is_valid {
+            Err(ErrorCode::InvalidRequest)
+        } else if !exists && request != Request::Delete {
             // A topic in the trash keeps its states until its groups are deleted.
-            () if !exists && request != Request::Delete => Err(ErrorCode::UnknownTopicOrPartition),
-            () => Ok(all
-                .call_at(all.of(&key.to_string()), |ticket| Input::Request(ticket, key, request))),
+            Err(ErrorCode::UnknownTopicOrPartition)
+        } else {
+            let coordinator = all.of(&key.to_string());
+            Ok(all.call_at(coordinator, |ticket| Input::Request(ticket, key, request)))
         };
         async move { answer(reply?).await }
     }
@@ -58,6 +58,7 @@ impl Coordinators {
         let coordinator = all.at(index).ok_or(ErrorCode::NotCoordinator)?;
         let hosted = &coordinator.hosted;
         let mut after = None;
+        // The snapshots that follow supersede every record before this offset.
         let obsolete = hosted.lock()?.offsets().end;
         let end = loop {
             let checkpoint = |ticket| Input::Checkpoint(ticket, after.take(), self.node.image());
@@ -74,21 +75,22 @@ impl Coordinators {
         }))
         .await?;
         let config = self.partitions.resolve_topic(&self.node.image(), &hosted.id.topic);
-        let circumstances = self.partitions.retention_context(hosted, &config);
+        let context = self.partitions.retention_context(hosted, &config);
         let mut partition = hosted.lock()?;
+        // The old records may be deleted only if the snapshots can no longer be lost, and if they
+        // were written in the current leader epoch.
         if partition.compactable() < end || partition.leader()?.epoch() != coordinator.epoch {
             return Err(ErrorCode::NotEnoughReplicas);
         }
         let reason = DeletionReason::Request(obsolete);
-        self.partitions
-            .delete_records((hosted, &mut partition), reason, &circumstances)
-            .map(|_| end)
+        self.partitions.delete_records((hosted, &mut partition), reason, &context).map(|_| end)
     }
 
     /// Returns the partitions of the share coordinators that are loaded.
     pub(crate) fn share_state_logs(&self) -> Vec<Arc<HostedPartition>> {
         let all = self.share_states.all().into_iter();
-        all.filter_map(|it| it.inspect(|_| Arc::clone(&it.hosted))).collect()
+        all.filter_map(|coordinator| coordinator.inspect(|_| Arc::clone(&coordinator.hosted)))
+            .collect()
     }
 
     /// Returns whether a share coordinator has a state of a topic that is gone for good. This
@@ -96,7 +98,9 @@ impl Coordinators {
     pub(crate) fn has_share_orphans(&self, index: PartitionIndex) -> bool {
         let image = self.node.image();
         let coordinator = self.share_states.at(index);
-        coordinator.and_then(|it| it.inspect(|machine| machine.has_orphans(&image))) == Some(true)
+        coordinator
+            .and_then(|coordinator| coordinator.inspect(|machine| machine.has_orphans(&image)))
+            == Some(true)
     }
 }
 

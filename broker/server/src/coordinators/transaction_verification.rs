@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use engine::txn::{AddPartitions, VerifyPartitions};
-use protocol::ids::TopicName;
+use protocol::ids::{NodeId, TopicName, TopicPartition};
 use protocol::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
 use protocol::messages::{
-    AddPartitionsToTxnRequest, ProducerId as WireProducerId, TopicName as WireTopicName,
-    TransactionalId as WireTransactionalId,
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, ProducerId as WireProducerId,
+    TopicName as WireTopicName, TransactionalId as WireTransactionalId,
 };
 use protocol::{ErrorCode, StrBytes};
 use tokio::time::timeout;
@@ -33,53 +33,19 @@ impl Coordinators {
         asked: VerifyPartitions,
         adds: bool,
     ) -> Result<(), ErrorCode> {
-        let place = self.node.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
+        let location = self.node.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
         // The client looks for the coordinator again, and retries.
         let coordinator =
-            place.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
-        let missing = match coordinator == self.node.id {
-            true if adds => {
-                let VerifyPartitions { id, producer, partitions } = asked;
-                let added = self
-                    .transactions
-                    .call_for(Some(tenant), AddPartitions { id, producer, partitions });
-                added.await.map(|()| BTreeSet::new())
-            }
-            true => self.transactions.call(asked).await,
-            false => {
-                let request = to_request(&asked, adds);
-                // The response waits for the markers of the previous transaction, which its tenant
-                // can hold up.
-                let lane = Lane::Tenant(tenant.clone());
-                let call = self.node.peers.call_in_lane(
-                    "transactions",
-                    lane,
-                    coordinator,
-                    &request,
-                    BROKER_VERSION,
-                );
-                // If this broker is cut off, the client's retry finds that its lease has ended.
-                let limit = self.node.config().node.broker_session_timeout;
-                let Ok(Ok(response)) = timeout(limit, call).await else {
-                    // The coordinator or this broker will soon be replaced.
-                    return Err(ErrorCode::NotEnoughReplicas);
-                };
-                if response.error_code != 0 {
-                    return Err(ErrorCode::from_code(response.error_code)
-                        .unwrap_or(ErrorCode::InvalidTxnState));
-                }
-                let topics =
-                    response.results_by_transaction.iter().flat_map(|one| &one.topic_results);
-                let partitions = topics.flat_map(|topic| &topic.results_by_partition);
-                let code = partitions.map(|one| one.partition_error_code).find(|code| *code != 0);
-                match code
-                    .map(|code| ErrorCode::from_code(code).unwrap_or(ErrorCode::InvalidTxnState))
-                {
-                    Some(ErrorCode::InvalidTxnState) => Ok(asked.partitions),
-                    Some(other) => Err(other),
-                    None => Ok(BTreeSet::new()),
-                }
-            }
+            location.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
+        let missing = if coordinator != self.node.id {
+            let response = self.call_remote_coordinator(coordinator, tenant, &asked, adds).await?;
+            missing_partitions(&response, asked)
+        } else if adds {
+            let VerifyPartitions { id, producer, partitions } = asked;
+            let request = AddPartitions { id, producer, partitions };
+            self.transactions.call_for(Some(tenant), request).await.map(|()| BTreeSet::new())
+        } else {
+            self.transactions.call(asked).await
         };
         match missing {
             Ok(missing) if missing.is_empty() => Ok(()),
@@ -98,6 +64,55 @@ impl Coordinators {
             Err(error) => Err(error),
         }
     }
+
+    /// Sends the request to a coordinator on another broker. An error is ready for the producer.
+    async fn call_remote_coordinator(
+        &self,
+        coordinator: NodeId,
+        tenant: &Tenant,
+        asked: &VerifyPartitions,
+        adds: bool,
+    ) -> Result<AddPartitionsToTxnResponse, ErrorCode> {
+        let request = to_request(asked, adds);
+        // The response waits for the markers of the previous transaction, which its tenant can
+        // delay.
+        let lane = Lane::Tenant(tenant.clone());
+        let peers = &self.node.peers;
+        let call = peers.call_in_lane("transactions", lane, coordinator, &request, BROKER_VERSION);
+        // If this broker is cut off, the client's retry finds that its lease has ended.
+        let limit = self.node.config().node.broker_session_timeout;
+        let Ok(Ok(response)) = timeout(limit, call).await else {
+            // The coordinator or this broker will soon be replaced.
+            return Err(ErrorCode::NotEnoughReplicas);
+        };
+        if response.error_code != 0 {
+            return Err(to_error(response.error_code));
+        }
+        Ok(response)
+    }
+}
+
+/// Returns the partitions that are not part of the transaction. If one is not, all of them count as
+/// missing.
+fn missing_partitions(
+    response: &AddPartitionsToTxnResponse,
+    asked: VerifyPartitions,
+) -> Result<BTreeSet<TopicPartition>, ErrorCode> {
+    let topics = response.results_by_transaction.iter().flat_map(|result| &result.topic_results);
+    for partition in topics.flat_map(|topic| &topic.results_by_partition) {
+        if partition.partition_error_code == 0 {
+            continue;
+        }
+        return match to_error(partition.partition_error_code) {
+            ErrorCode::InvalidTxnState => Ok(asked.partitions),
+            other => Err(other),
+        };
+    }
+    Ok(BTreeSet::new())
+}
+
+fn to_error(code: i16) -> ErrorCode {
+    ErrorCode::from_code(code).unwrap_or(ErrorCode::InvalidTxnState)
 }
 
 fn to_request(request: &VerifyPartitions, adds: bool) -> AddPartitionsToTxnRequest {

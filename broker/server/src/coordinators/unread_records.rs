@@ -25,20 +25,22 @@ use crate::logs::hosted::HostedPartition;
 pub(super) async fn fill(coordinators: &Arc<Coordinators>, groups: &mut [Group], wait: Duration) {
     // Reading the unread records may be slow. A request without offsets, on its own connection,
     // gets the lag in records nevertheless.
-    let (extents, unread_records) = join(
+    let (all_bounds, unread_records) = join(
         call_leaders(coordinators, "lag", requests(coordinators, groups, false), wait),
         call_leaders(coordinators, "backlog", requests(coordinators, groups, true), wait),
     )
     .await;
-    for at in groups.iter_mut().flat_map(|group| &mut group.positions) {
-        let key = (at.topic.to_string(), at.partition.get());
-        let extent = extents.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
-        at.start = extent.map(|(start, _)| start);
-        at.lag = extent.map(|extent| (unread(at.committed, extent) - at.finished).max(0));
-        at.unread_range = unread_records.get(&key).and_then(|it| {
-            let found = it
-                .unread_records
-                .binary_search_by_key(&at.next().get(), |unread_range| unread_range.committed);
+    for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
+        let key = (position.topic.to_string(), position.partition.get());
+        let bounds = all_bounds.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
+        position.start = bounds.map(|(start, _)| start);
+        position.lag =
+            bounds.map(|bounds| (unread(position.committed, bounds) - position.finished).max(0));
+        position.unread_range = unread_records.get(&key).and_then(|it| {
+            let found =
+                it.unread_records.binary_search_by_key(&position.next().get(), |unread_range| {
+                    unread_range.committed
+                });
             Some(it.unread_records[found.ok()?])
         });
     }
@@ -48,10 +50,10 @@ type Requests = BTreeMap<NodeId, DescribeUnreadRecords>;
 
 fn requests(coordinators: &Coordinators, groups: &[Group], with_offsets: bool) -> Requests {
     let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
-    for at in groups.iter().flat_map(|group| &group.positions) {
-        let offsets = committed.entry((&at.topic, at.partition)).or_default();
+    for position in groups.iter().flat_map(|group| &group.positions) {
+        let offsets = committed.entry((&position.topic, position.partition)).or_default();
         if with_offsets {
-            offsets.insert(at.next().get());
+            offsets.insert(position.next().get());
         }
     }
     let image = coordinators.node.image();
@@ -100,7 +102,8 @@ impl Coordinators {
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
             let offsets =
                 self.partitions.observe(hosted).filter(|it| it.leader().is_ok())?.offsets();
-            let unread_range = |offset: &i64| self.tail(hosted, &topic.config(), Offset(*offset));
+            let unread_range =
+                |offset: &i64| self.unread_from(hosted, &topic.config(), Offset(*offset));
             Some(PartitionUnreadRecords {
                 topic: wanted.topic.clone(),
                 partition: wanted.partition,
@@ -112,7 +115,7 @@ impl Coordinators {
         request.partitions.iter().filter_map(describe).collect()
     }
 
-    fn tail(
+    fn unread_from(
         &self,
         hosted: &HostedPartition,
         config: &TopicConfig,

@@ -17,11 +17,11 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 /// The number of consecutive mismatches before a warning is logged. After a system suspend, the
 /// first comparisons use stale readings.
-const WRONG_MAX: u32 = 3;
+const MISMATCHES_BEFORE_WARNING: u32 = 3;
 
 /// Runs until it is aborted.
 pub(super) async fn run(peers: Arc<Peers>) {
-    let mut wrong = 0;
+    let mut mismatches = 0;
     let mut had_jumped = false;
     loop {
         // Read the clock before sending the request, because it may jump before the response
@@ -30,25 +30,27 @@ pub(super) async fn run(peers: Arc<Peers>) {
         let compared = peers.controller.compare_clocks(peers.clock, PAUSE).await;
         peers.clock_check.record_comparison(sent_at, &compared);
         let has_jumped = peers.clock_check.awaits_correction(sent_at);
-        if !std::mem::replace(&mut had_jumped, has_jumped) && has_jumped {
+        let is_new_jump = has_jumped && !had_jumped;
+        had_jumped = has_jumped;
+        if is_new_jump {
             warn!(
                 "the clock has jumped forward, or the machine was suspended: nothing expires by age until a producer confirms the time, or for 15 minutes"
             );
         }
         match peers.clock_check.wrong_by(peers.clock.now()) {
             Some(skew) => {
-                wrong += 1;
-                if wrong == WRONG_MAX {
+                mismatches += 1;
+                if mismatches == MISMATCHES_BEFORE_WARNING {
                     log_skew(skew);
                 }
             }
             None => {
-                if wrong >= WRONG_MAX {
+                if mismatches >= MISMATCHES_BEFORE_WARNING {
                     info!(
                         "the clock of this node agrees with the others again: time-based expiry has resumed"
                     );
                 }
-                wrong = 0;
+                mismatches = 0;
             }
         }
         sleep(PAUSE).await;

@@ -126,16 +126,16 @@ impl ClockCheck {
     /// Records the result of a comparison.
     pub(crate) fn record_comparison(&self, now: Now, compared: &ClockComparison) {
         match compared {
-            ClockComparison::Alone => self.found_none(now, UNHEARD_MAX),
-            ClockComparison::NoReadings => self.found_none(now, 1),
+            ClockComparison::Alone => self.record_no_readings(now, UNHEARD_MAX),
+            ClockComparison::NoReadings => self.record_no_readings(now, 1),
             ClockComparison::Unanswered => {}
-            ClockComparison::Ahead(others) => self.compared(now, others),
+            ClockComparison::Ahead(others) => self.record_offsets(now, others),
         }
     }
 
     /// Records `times` comparisons that found no other clock. A node that has compared its clock
     /// before keeps the earlier result.
-    fn found_none(&self, now: Now, times: u32) {
+    fn record_no_readings(&self, now: Now, times: u32) {
         let mut state = self.state.lock();
         *state = match *state {
             State::Unknown { unheard } if unheard + times < UNHEARD_MAX => {
@@ -148,7 +148,7 @@ impl ClockCheck {
     }
 
     /// Records how many milliseconds the other clocks are ahead of ours.
-    fn compared(&self, now: Now, others_ahead_ms: &[i64]) {
+    fn record_offsets(&self, now: Now, others_ahead_ms: &[i64]) {
         let mut all = [others_ahead_ms, &[0]].concat();
         all.sort_unstable();
         let median = all[(all.len() - 1) / 2];
@@ -186,11 +186,11 @@ impl ClockCheck {
         }
     }
 
-    /// Notes the timestamp that a producer has given to a batch, which has arrived at `now`.
+    /// Records the timestamp that a producer has given to a batch, which has arrived at `now`.
     pub(crate) fn record_producer_timestamp(&self, timestamp: TimestampMs, now: TimestampMs) {
         // Each append calls this, so it rarely writes.
-        let is_news = now.get().abs_diff(self.confirmed_ms.load(Ordering::Relaxed)) > 10_000;
-        if is_news && is_close(timestamp.get(), now.get()) {
+        let is_outdated = now.get().abs_diff(self.confirmed_ms.load(Ordering::Relaxed)) > 10_000;
+        if is_outdated && is_close(timestamp.get(), now.get()) {
             self.confirmed_ms.store(now.get(), Ordering::Relaxed);
         }
     }
@@ -301,8 +301,8 @@ mod tests {
     fn trusts(others_ahead_ms: &[i64]) -> bool {
         let check = ClockCheck::default();
         let settled = at(SETTLING.as_secs(), 0);
-        check.compared(at(0, 0), others_ahead_ms);
-        check.compared(settled, others_ahead_ms);
+        check.record_offsets(at(0, 0), others_ahead_ms);
+        check.record_offsets(settled, others_ahead_ms);
         check.is_trusted(settled)
     }
 
@@ -324,7 +324,7 @@ mod tests {
         assert!(!check.is_trusted(at(0, 0)), "the controller may be new");
         check.record_comparison(at(1, 0), &ClockComparison::Alone);
         assert!(check.is_trusted(at(1, 0)));
-        check.compared(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
+        check.record_offsets(at(2, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
         check.record_comparison(at(3, WEEK_MS), &ClockComparison::Alone);
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
     }
@@ -336,12 +336,12 @@ mod tests {
         let check = ClockCheck::default();
         let dated = |seconds, off_ms| check.correct(at(seconds, off_ms)) == at(seconds, 0);
         assert!(!dated(0, -WEEK_MS), "the other clocks are unknown");
-        check.compared(at(1, 0), &[0, 0]);
+        check.record_offsets(at(1, 0), &[0, 0]);
         assert!(dated(2, 0) && dated(2, -WEEK_MS));
         assert!(!dated(2, WEEK_MS), "the machine may have been suspended");
-        check.compared(at(3, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
+        check.record_offsets(at(3, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
         assert!(dated(4, WEEK_MS) && dated(5, 0));
-        check.compared(at(6, WEEK_MS), &[-WEEK_MS]);
+        check.record_offsets(at(6, WEEK_MS), &[-WEEK_MS]);
         assert!(!dated(7, WEEK_MS), "two clocks have no majority");
         assert!(dated(7, -WEEK_MS), "a clock that falls behind follows the last majority");
     }
@@ -368,10 +368,10 @@ mod tests {
     fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
         let running = ClockCheck::default();
         let restarted = ClockCheck::default();
-        running.compared(at(0, 0), &[0, 0]);
+        running.record_offsets(at(0, 0), &[0, 0]);
         for seconds in 1..=12 {
             for check in [&running, &restarted] {
-                check.compared(at(seconds, -WEEK_MS), &[0, WEEK_MS]);
+                check.record_offsets(at(seconds, -WEEK_MS), &[0, WEEK_MS]);
                 assert!(!check.is_trusted(at(seconds, -WEEK_MS)));
             }
             assert_eq!(running.correct(at(seconds, -WEEK_MS)), at(seconds, 0));
@@ -381,17 +381,17 @@ mod tests {
     #[test]
     fn all_clocks_may_be_set_together() {
         let check = ClockCheck::default();
-        check.compared(at(0, 0), &[0, 0]);
-        check.compared(at(2, WEEK_MS), &[0, 0]);
+        check.record_offsets(at(0, 0), &[0, 0]);
+        check.record_offsets(at(2, WEEK_MS), &[0, 0]);
         assert_eq!(check.wrong_by(at(2, WEEK_MS)), None);
-        check.compared(at(4, WEEK_MS), &[0, 0]);
+        check.record_offsets(at(4, WEEK_MS), &[0, 0]);
         assert!(check.is_trusted(at(4, WEEK_MS)));
     }
 
     #[test]
     fn a_clock_that_jumps_is_not_trusted_until_it_is_right_again() {
         let check = ClockCheck::default();
-        check.compared(at(0, 0), &[0, 5]);
+        check.record_offsets(at(0, 0), &[0, 5]);
         assert!(check.is_trusted(at(3600, 0)));
         assert!(!check.is_trusted(at(3601, WEEK_MS)) && !check.is_trusted(at(3601, -WEEK_MS)));
         assert_eq!(check.skew(at(3601, WEEK_MS)).map(Skew::ahead_ms), Some(WEEK_MS));

@@ -8,7 +8,7 @@ use protocol::ids::NodeId;
 
 use super::Peers;
 
-/// The way in which a failure was noticed, from the most to the least telling.
+/// The way in which a failure was noticed, from the most to the least specific.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Symptom {
     RefusedLogin,

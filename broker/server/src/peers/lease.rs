@@ -310,7 +310,7 @@ impl Redirect {
 mod tests {
     use tokio::time::sleep;
 
-    use super::HeartbeatOutcome::{Confirmed, Fenced, Needless, Unanswered};
+    use super::HeartbeatOutcome::{Confirmed, Fenced, SingleNode, Unanswered};
     use super::*;
 
     /// Returns the tracker of a broker with the default timeouts, whose heartbeat was just
@@ -339,7 +339,7 @@ mod tests {
         record(&tracker, Confirmed);
         record(&tracker, Fenced);
         assert!(!tracker.current().is_confirmed());
-        record(&tracker, Needless);
+        record(&tracker, SingleNode);
         wait(100).await;
         assert!(tracker.current().is_confirmed(), "it is the only node");
     }

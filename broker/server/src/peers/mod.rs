@@ -115,7 +115,7 @@ impl Peers {
         if self.clock_check.may_correct() {
             self.clock_check.correct(self.clock.now()).wall
         } else {
-            // This spares each append a reading of the monotonic clock.
+            // This saves each append from reading the monotonic clock.
             self.clock.wall()
         }
     }
@@ -157,7 +157,7 @@ impl Peers {
             Err(_) => self.reached.lock().remove(&to),
         };
         let refusal =
-            connection.as_ref().err().filter(|it| it.kind() == client::error::Kind::Denied);
+            connection.as_ref().err().filter(|error| error.kind() == client::error::Kind::Denied);
         self.failures.set(to, Symptom::RefusedLogin, refusal.map(ToString::to_string));
         Ok(connection?)
     }
@@ -242,8 +242,8 @@ impl Peers {
         };
         let response = async {
             let response = connection.send(request, version, wait).await?;
-            // That has woken the writer of a shared connection, which this thread's next append
-            // must not hold up.
+            // Sending has woken the writer task of a shared connection. This thread's next append
+            // must not delay that task.
             wakes::record_wake();
             response.await
         };
@@ -252,7 +252,7 @@ impl Peers {
         let response = tokio::select! {
             biased;
             response = response => response.map_err(|error| error.to_string()),
-            () = self.gone(peer) => Err("the broker is fenced or removed".to_owned()),
+            () = self.await_inactive(peer) => Err("the broker is fenced or removed".to_owned()),
         };
         response.map_err(|error| {
             tracing::debug!(broker = %peer, error, "no response from another broker");
@@ -295,7 +295,7 @@ impl Peers {
     }
 
     /// Waits until a broker is fenced or removed, according to the metadata.
-    async fn gone(&self, peer: NodeId) {
+    async fn await_inactive(&self, peer: NodeId) {
         let mut images = self.controller.subscribe();
         drop(images.wait_for(|image| !image.brokers().is_active(peer)).await);
     }

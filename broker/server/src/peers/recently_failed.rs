@@ -29,6 +29,7 @@ const LISTED: Duration = Duration::from_secs(10);
 /// The same for a broker that has handed over, and is about to close its port.
 pub(crate) const LISTED_AFTER_HANDOVER: Duration = Duration::from_millis(150);
 
+/// The time at which each broker was last suspected of having failed.
 #[derive(Debug, Default)]
 pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
 

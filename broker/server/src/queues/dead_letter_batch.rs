@@ -34,10 +34,10 @@ pub(super) struct DeadLetterBatch {
 pub(super) struct SizeLimits {
     batch: Limit,
     decompressed: Limit,
-    /// The codec and the level that the topic insists on.
+    /// The codec and the level that the topic requires.
     compression: Option<(Compression, Option<i32>)>,
     pub(super) copies: bool,
-    /// True if a dead letter that is too large goes without its content.
+    /// True if a dead letter that is too large is written without its content.
     pub(super) drops: bool,
 }
 
@@ -78,7 +78,7 @@ impl SizeLimits {
     }
 
     /// Compresses a batch if the topic demands it, or if it does not fit otherwise.
-    fn pack(&self, mut batch: BatchBuilder) -> Result<Bytes, BuildError> {
+    fn compress(&self, mut batch: BatchBuilder) -> Result<Bytes, BuildError> {
         let check = |size: usize, limit: Limit| {
             if size <= limit.1 { Ok(()) } else { Err(BuildError::TooLarge((size, limit))) }
         };
@@ -101,15 +101,15 @@ impl DeadLetterBatch {
     /// group copies none.
     pub(super) fn build(
         share: &SharePartition,
-        letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
+        dead_letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
         size_limits: &SizeLimits,
         now: TimestampMs,
     ) -> Result<Self, BuildError> {
-        let mut letters = letters.peekable();
-        let first = letters.peek().ok_or(BuildError::Failed)?;
+        let mut dead_letters = dead_letters.peekable();
+        let first = dead_letters.peek().ok_or(BuildError::Failed)?;
         let may_drop = size_limits.drops && matches!(first.1, Some(Ok(_)));
         let emptied = (first.0, Some(Err(Missing::TooLarge)));
-        match Self::build_whole(share, letters, size_limits, now) {
+        match Self::build_whole(share, dead_letters, size_limits, now) {
             Err(BuildError::TooLarge(_)) if may_drop => {
                 Self::build_whole(share, [emptied].into_iter(), size_limits, now)
             }
@@ -119,31 +119,35 @@ impl DeadLetterBatch {
 
     fn build_whole(
         share: &SharePartition,
-        letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
+        dead_letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
         size_limits: &SizeLimits,
         now: TimestampMs,
     ) -> Result<Self, BuildError> {
         let mut batch = BatchBuilder::new(BatchOptions::default());
         let mut count = 0;
         let mut missing = Vec::new();
-        for (dead_letter, content) in letters {
+        for (dead_letter, content) in dead_letters {
             let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);
             let (key, value, mut all) = content.and_then(Result::ok).map(parts).unwrap_or_default();
-            all.extend(kafkas_headers(share, dead_letter));
+            all.extend(kip_1191_headers(share, dead_letter));
             if key.is_none() && value.is_none() {
                 all.extend(identity(share));
             }
-            all.extend(why.map(|why| header("content.missing", why.reason())));
+            if let Some(why) = why {
+                all.push(header("content.missing", why.reason()));
+            }
             let size = OVERHEAD + len(&key) + len(&value) + size_of(&all);
             if count > 0 && batch.size_in_bytes() + size > size_limits.shared_bytes_max() {
                 break;
             }
             batch.append(now, key.as_deref(), value.as_deref(), &all);
-            missing.extend(why.map(|why| (dead_letter.0, why)));
+            if let Some(why) = why {
+                missing.push((dead_letter.0, why));
+            }
             count += 1;
         }
-        Ok(Self { bytes: size_limits.pack(batch)?, count, missing })
+        Ok(Self { bytes: size_limits.compress(batch)?, count, missing })
     }
 }
 
@@ -156,7 +160,10 @@ fn size_of(headers: &[Header]) -> usize {
 }
 
 /// Returns the headers of KIP-1191.
-fn kafkas_headers(share: &SharePartition, (offset, count, cause): DeadLetterRecord) -> [Header; 6] {
+fn kip_1191_headers(
+    share: &SharePartition,
+    (offset, count, cause): DeadLetterRecord,
+) -> [Header; 6] {
     let message = match cause {
         Cause::Rejected => "Offset rejected by client.",
         Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",

@@ -5,13 +5,13 @@
 //! held, so a topic that stays unavailable stops the partition.
 //!
 //! No content is lost silently. A dead letter that is too large even when it is compressed waits
-//! among the [`Oversized`]. One whose record cannot be had says so in a header.
+//! among the [`Oversized`]. One whose record cannot be read says so in a header.
 //!
 //! Each write is authorized for the [`DelegatingPrincipals`]. A denial is a failure like any other:
 //! the records wait.
 //!
 //! The tenant that pays for the share-partition also pays for its dead letters. It prepares one
-//! batch at a time, and a dead letter that waits for that turn holds no record.
+//! batch at a time, and a dead letter that waits for that permit holds no record.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 enum Progress {
     /// This number of the first dead letters is finished.
     Done(usize),
-    /// The first dead letter does not fit under these terms.
+    /// The first dead letter does not fit within these limits.
     TooLarge(Excess, SizeLimits),
 }
 
@@ -69,32 +69,32 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
     let mut oversized = Oversized::default();
     loop {
         if share.with_window(|window| pending(window, &oversized).next().is_some()) != Some(true) {
-            let Some(review_at) = oversized.review_at else {
+            let Some(check_at) = oversized.check_at else {
                 changed.changed().await.expect("the share-partition has the sender");
                 continue;
             };
             tokio::select! {
                 biased;
-                woken = timeout_at(review_at, images.changed()) => match woken {
+                woken = timeout_at(check_at, images.changed()) => match woken {
                     Ok(Err(_)) => return,
-                    _ => oversized.review(queues, share),
+                    _ => oversized.recheck(queues, share),
                 },
                 _ = changed.changed() => {}
             }
             continue;
         }
-        let turn = memory_pool.dead_letter_permit().await;
+        let permit = memory_pool.dead_letter_permit().await;
         drop(images.borrow_and_update());
-        oversized.review(queues, share);
+        oversized.recheck(queues, share);
         let first = |window: &mut Window| pending(window, &oversized).take(RECORDS_MAX).collect();
-        let letters: Vec<_> = share.with_window(first).unwrap_or_default();
-        if letters.is_empty() {
+        let dead_letters: Vec<_> = share.with_window(first).unwrap_or_default();
+        if dead_letters.is_empty() {
             continue;
         }
-        let done = match Box::pin(write(queues, share, &letters, turn)).await {
+        let done = match Box::pin(write(queues, share, &dead_letters, permit)).await {
             Ok(Progress::Done(count)) => count,
             Ok(Progress::TooLarge(excess, size_limits)) => {
-                oversized.add(share, letters[0].0, (excess, size_limits));
+                oversized.add(share, dead_letters[0].0, (excess, size_limits));
                 0
             }
             Err(why) => {
@@ -105,7 +105,7 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
                     || gives_up
                 {
                     let then = if gives_up { "dropping them" } else { "retrying" };
-                    warn!(group = %share.key.group, partition = %share.hosted.id, first = letters[0].0, records = letters.len(), why, "cannot write dead letters; {then}");
+                    warn!(group = %share.key.group, partition = %share.hosted.id, first = dead_letters[0].0, records = dead_letters.len(), why, "cannot write dead letters; {then}");
                 }
                 if !gives_up {
                     let backoff = BACKOFF_MIN.saturating_mul(1 << failures.min(8)).min(BACKOFF_MAX);
@@ -116,15 +116,15 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
                     }
                     continue;
                 }
-                letters.len()
+                dead_letters.len()
             }
         };
         failures = 0;
         share.with(|state| {
             state.dead_letter_failure = None;
-            for run in letters[..done].chunk_by(|one, next| one.0 + 1 == next.0) {
-                for window in state.window.iter_mut() {
-                    window.archive(run[0].0..run[0].0 + run.len() as i64);
+            for consecutive in dead_letters[..done].chunk_by(|one, next| one.0 + 1 == next.0) {
+                if let Some(window) = &mut state.window {
+                    window.archive(consecutive[0].0..consecutive[0].0 + consecutive.len() as i64);
                 }
             }
         });
@@ -151,8 +151,8 @@ fn drops(queues: &Queues, share: &SharePartition) -> bool {
 async fn write(
     queues: &Arc<Queues>,
     share: &Arc<SharePartition>,
-    letters: &[DeadLetterRecord],
-    turn: OwnedSemaphorePermit,
+    dead_letters: &[DeadLetterRecord],
+    permit: OwnedSemaphorePermit,
 ) -> Result<Progress, String> {
     let image = queues.node.image();
     let settings = queues.node.resolve_group(&image, &share.key.group);
@@ -162,8 +162,8 @@ async fn write(
     // A dead letter that fails again would circle forever. Nothing is lost, because the record is
     // in that topic already.
     if name == share.hosted.id.topic {
-        let first = letters[0].0;
-        let records = letters.len();
+        let first = dead_letters[0].0;
+        let records = dead_letters.len();
         warn!(group = %share.key.group, partition = %share.hosted.id, first, records, "a share group gives up on its own dead letters");
         return Ok(Progress::Done(records));
     }
@@ -174,7 +174,7 @@ async fn write(
     }
     let size_limits = prepare_topic(queues, &delegating_principals, &settings, &name).await?;
     let DeadLetterBatch { bytes, count, missing } =
-        match prepare_batch(queues, share, letters, size_limits).await? {
+        match prepare_batch(queues, share, dead_letters, size_limits).await? {
             Some(Ok(batch)) => batch,
             Some(Err(excess)) => return Ok(Progress::TooLarge(excess, size_limits)),
             // Waiting for another tenant or for the store does not count as a failure, so it never
@@ -183,7 +183,7 @@ async fn write(
         };
     // A quota can delay the write. Without headroom, the tenant's other dead letters wait for it,
     // so that such batches cannot add up.
-    let _turn = (share.memory_pool().headroom_for_records() == 0).then_some(turn);
+    let _permit = (share.memory_pool().headroom_for_records() == 0).then_some(permit);
     produce(queues, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
     share.metrics.dead_letters_without_content.add(missing.len() as u64);
@@ -194,20 +194,20 @@ async fn write(
     Ok(Progress::Done(count))
 }
 
-/// Returns a batch with the first dead letters, or the excess of the first one. The batch is
-/// charged until it is dropped. Returns `None` if the reservation has kept the overcommit from
-/// another tenant for too long, or the object store has not delivered the records.
+/// Returns a batch with the first dead letters, or the excess of the first one. The memory of the
+/// batch is reserved until it is dropped. Returns `None` if the reservation has kept the overcommit
+/// from another tenant for too long, or the object store has not delivered the records.
 async fn prepare_batch(
     queues: &Queues,
     share: &Arc<SharePartition>,
-    letters: &[DeadLetterRecord],
+    dead_letters: &[DeadLetterRecord],
     size_limits: SizeLimits,
 ) -> Result<Option<Result<DeadLetterBatch, Excess>>, String> {
     let memory_pool = share.memory_pool();
-    let first = letters[0].0;
+    let first = dead_letters[0].0;
     let mut reserved = memory_pool.reserve(MemoryCategory::Requests, 0);
     let originals = if size_limits.copies {
-        let offsets = letters.iter().map(|dead_letter| dead_letter.0).collect();
+        let offsets = dead_letters.iter().map(|dead_letter| dead_letter.0).collect();
         let bytes = Originals::bytes_to_read(queues, share);
         poll_fn(|cx| reserved.poll_resize(bytes, cx)).await;
         let limit = OvercommitLimit::of(&reserved);
@@ -222,8 +222,9 @@ async fn prepare_batch(
     } else {
         Originals::NONE
     };
-    let letters =
-        letters[..letters.partition_point(|dead_letter| dead_letter.0 < originals.end)].to_vec();
+    let dead_letters = dead_letters
+        [..dead_letters.partition_point(|dead_letter| dead_letter.0 < originals.end)]
+        .to_vec();
     // The batch exists twice while it is compressed.
     let needed = originals.bytes + 2 * originals.bytes.max(size_limits.shared_bytes_max());
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
@@ -232,8 +233,10 @@ async fn prepare_batch(
     let now = queues.node.date();
     let build = move || {
         let mut content_at = originals.into_contents();
-        let letters = letters.iter().map(|it| (*it, size_limits.copies.then(|| content_at(it.0))));
-        let batch = DeadLetterBatch::build(&source, letters, &size_limits, now)?;
+        let dead_letters = dead_letters
+            .iter()
+            .map(|record| (*record, size_limits.copies.then(|| content_at(record.0))));
+        let batch = DeadLetterBatch::build(&source, dead_letters, &size_limits, now)?;
         // The reservation may be the broker's only overcommit, which must not wait for the topic.
         // So it ends with this job.
         let reservation =
@@ -244,15 +247,15 @@ async fn prepare_batch(
     match limit.run(job).await {
         Some(Ok(batch)) => Ok(Some(Ok(batch))),
         Some(Err(BuildError::TooLarge(excess))) if !size_limits.drops => Ok(Some(Err(excess))),
-        Some(Err(BuildError::TooLarge((bytes, (setting, limit))))) => {
-            Err(format!("a letter without content has {bytes} bytes, but {setting} is {limit}"))
-        }
+        Some(Err(BuildError::TooLarge((bytes, (setting, limit))))) => Err(format!(
+            "a dead letter without content has {bytes} bytes, but {setting} is {limit}"
+        )),
         Some(Err(BuildError::Failed)) => Err(format!("offset {first} cannot be read")),
         None => Ok(None),
     }
 }
 
-/// Checks that the topic takes dead letters, and returns the terms for them. Creates it if that is
+/// Checks that the topic accepts dead letters, and returns their size limits. Creates it if that is
 /// allowed.
 async fn prepare_topic(
     queues: &Queues,
@@ -286,14 +289,14 @@ async fn prepare_topic(
     }
 }
 
-/// Returns the reason why a topic with this configuration takes no dead letters.
+/// Returns the reason why a topic with this configuration accepts no dead letters.
 pub(crate) fn why_unsuitable(config: &TopicConfig) -> Option<&'static str> {
-    match (config.accepts_dead_letters, config.cleanup_policy.compact) {
-        (false, _) => Some("needs errors.deadletterqueue.group.enable=true"),
-        (_, true) => {
-            Some("is compacted, so it would refuse records without a key, and delete others")
-        }
-        _ => None,
+    if !config.accepts_dead_letters {
+        Some("needs errors.deadletterqueue.group.enable=true")
+    } else if config.cleanup_policy.compact {
+        Some("is compacted, so it would refuse records without a key, and delete others")
+    } else {
+        None
     }
 }
 

@@ -16,11 +16,11 @@ use super::{dead_letters, loading};
 use crate::telemetry::Choice;
 use crate::telemetry::choices::{AbandonReason, Acknowledgement};
 
-/// The interval at which a window checks that its state has not been reset or deleted, unless it
-/// rests.
-const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
-/// The interval at which a window looks again at a wall clock that it cannot trust, or at a memory
-/// budget that is used up.
+/// The interval at which a window checks that its state has not been reset or deleted, unless it is
+/// idle.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// The interval at which a window checks again whether the wall clock can be trusted, or whether
+/// memory is available.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The interval at which a share-partition that is not loaded yet checks that a fetch still waits
 /// for it.
@@ -53,7 +53,7 @@ pub(super) async fn run(queues: Arc<Queues>, share: Arc<SharePartition>) {
         biased;
         () = store(&queues, &share) => {}
         () = dead_letters::run(&queues, &share) => {}
-        () = driver.keep_time() => {}
+        () = driver.run_timers() => {}
         () = await_abandonment(&share) => {}
     }
 }
@@ -80,8 +80,10 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
         let begin = |state: &mut State| {
             // A write tells the coordinator of a new epoch. Unlike a read, it fails if the state
             // has been reset.
-            if std::mem::replace(&mut leader_epoch, state.epoch.get()) != leader_epoch {
-                state.window.iter_mut().for_each(Window::touch);
+            let has_new_epoch = leader_epoch != state.epoch.get();
+            leader_epoch = state.epoch.get();
+            if has_new_epoch && let Some(window) = &mut state.window {
+                window.touch();
             }
             state.begin_round_trip(|| !queues.node.peers.lease.current().is_confirmed())
         };
@@ -103,13 +105,15 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
         // The box keeps the state of a call out of the tasks of idle share-partitions.
         match Box::pin(loading::decide(queues, share, &request)).await {
             Ok(Reply::Done) if version.is_some() => {}
-            Ok(Reply::State(it))
-                if (it.state_epoch, it.leader_epoch) == (state_epoch, leader_epoch) => {}
+            Ok(Reply::State(stored))
+                if (stored.state_epoch, stored.leader_epoch) == (state_epoch, leader_epoch) => {}
             _ => return,
         }
         share.with(|state| {
             state.state_failure = None;
-            for (window, version) in state.window.iter_mut().zip(version) {
+            if let Some(window) = &mut state.window
+                && let Some(version) = version
+            {
                 window.stored(version);
             }
         });
@@ -120,10 +124,10 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
 
 impl Driver {
     /// Follows the clock and the metadata, until the share-partition is no longer needed here.
-    async fn keep_time(&self) {
+    async fn run_timers(&self) {
         let share = Arc::clone(&self.share);
         let mut changed = share.changed.subscribe();
-        let mut review_at = Instant::now() + REVIEW_INTERVAL;
+        let mut check_at = Instant::now() + CHECK_INTERVAL;
         let mut is_stale = true;
         let mut backlog_watcher = BacklogWatcher::new(&self.queues, &share);
         loop {
@@ -134,20 +138,21 @@ impl Driver {
             if share.close_if_idle() {
                 return;
             }
-            backlog_watcher.look();
-            let rests = due_at.is_none() && share.with(|state| state.is_resting());
-            let wake_at = due_at.map_or(review_at, |at| at.min(review_at));
+            backlog_watcher.update();
+            let is_idle = due_at.is_none() && share.with(|state| state.is_idle());
+            let wake_at = due_at.map_or(check_at, |at| at.min(check_at));
             is_stale = tokio::select! {
                 biased;
                 () = share.outdated.notified() => true,
                 _ = changed.changed() => false,
                 () = backlog_watcher.wait() => false,
-                () = sleep_until(wake_at), if !rests => false,
+                () = sleep_until(wake_at), if !is_idle => false,
             };
-            // A review that fell due during a rest follows the event that ends it.
-            if Instant::now() >= review_at {
-                share.with(State::review);
-                (review_at, is_stale) = (Instant::now() + REVIEW_INTERVAL, true);
+            // A check that became due while the share-partition was idle runs after the next event.
+            if Instant::now() >= check_at {
+                share.with(State::request_state_check);
+                check_at = Instant::now() + CHECK_INTERVAL;
+                is_stale = true;
             }
         }
     }
@@ -178,9 +183,12 @@ impl Driver {
             (window.take_events(), window.wake_at(now, self.queues.node.date()))
         })?;
         self.report(&events);
-        let is_crowded = self.share.reserve_for_window();
-        let wake_at =
-            if is_crowded || date.is_none() { Some(now.after(POLL_INTERVAL)) } else { wake_at };
+        let is_memory_limited = self.share.reserve_for_window();
+        let wake_at = if is_memory_limited || date.is_none() {
+            Some(now.after(POLL_INTERVAL))
+        } else {
+            wake_at
+        };
         wake_at.map(|at| clock.deadline(at))
     }
 

@@ -2,9 +2,9 @@
 //! records for them.
 //!
 //! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a
-//! share-partition's [`BacklogWatcher`] notes its group while records could be delivered and no
-//! fetch comes for them. One task [sends](send) the noted groups to the other brokers, again and
-//! again, because a job may outlast a hint. There, the group's fetches [stop
+//! share-partition's [`BacklogWatcher`] registers its group while records could be delivered and no
+//! fetch comes for them. One task [sends](send) the registered groups to the other brokers
+//! repeatedly, because a job may outlast a hint. There, the group's fetches [stop
 //! waiting](Hints::await_hint).
 //!
 //! A hint that is lost or wrong costs only time or empty fetches.
@@ -30,8 +30,8 @@ use super::partition::SharePartition;
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The time for which a hint holds. It outlasts one missing request.
 const VALIDITY: Duration = Duration::from_millis(600);
-/// The time that a fetch waits despite a hint, so that a member which cannot take the records does
-/// not spin.
+/// The time that a fetch waits despite a hint, so that a member which cannot acquire the records
+/// does not spin.
 const HINTED_WAIT: Duration = Duration::from_millis(10);
 /// The longest time for which a backlog is hinted after a delivery, if the group's locks last
 /// longer.
@@ -44,8 +44,8 @@ const GROUPS_MAX: usize = 50_000;
 #[derive(Debug, Default)]
 pub(crate) struct Hints {
     /// The number of share-partitions with a backlog, for each group that has any here.
-    noted: Mutex<BTreeMap<GroupHash, usize>>,
-    has_notes: Notify,
+    local_backlogs: Mutex<BTreeMap<GroupHash, usize>>,
+    has_local_backlogs: Notify,
     received: Mutex<Received>,
 }
 
@@ -81,7 +81,9 @@ impl Hints {
             {
                 received.valid_until.insert(group, now + VALIDITY);
             }
-            received.fetches.extract_if((group, 0)..=(group, u64::MAX), |_, _| true).for_each(drop);
+            for sender in received.fetches.extract_if((group, 0)..=(group, u64::MAX), |_, _| true) {
+                drop(sender);
+            }
         }
     }
 
@@ -108,10 +110,10 @@ impl Hints {
         Some(Listener(self, key))
     }
 
-    fn note(&self, group: &str) -> HintGuard<'_> {
+    fn register(&self, group: &str) -> HintGuard<'_> {
         let group = GroupHash::of(group);
-        *self.noted.lock().entry(group).or_default() += 1;
-        self.has_notes.notify_one();
+        *self.local_backlogs.lock().entry(group).or_default() += 1;
+        self.has_local_backlogs.notify_one();
         HintGuard(self, group)
     }
 }
@@ -130,23 +132,25 @@ struct HintGuard<'a>(&'a Hints, GroupHash);
 
 impl Drop for HintGuard<'_> {
     fn drop(&mut self) {
-        let mut noted = self.0.noted.lock();
-        match noted.get_mut(&self.1) {
+        let mut local_backlogs = self.0.local_backlogs.lock();
+        match local_backlogs.get_mut(&self.1) {
             Some(count @ 2..) => *count -= 1,
-            _ => drop(noted.remove(&self.1)),
+            _ => drop(local_backlogs.remove(&self.1)),
         }
     }
 }
 
-/// Sends the noted groups to each other live broker that has responded to the last request. Runs
-/// until it is aborted.
+/// Sends the registered groups to each other live broker that has responded to the last request.
+/// Runs until it is aborted.
 pub(super) async fn send(queues: Arc<Queues>) {
     let hints = &queues.hints;
-    let (mut calls, mut pending) = (JoinSet::new(), BTreeMap::<NodeId, AbortHandle>::new());
+    let mut calls = JoinSet::new();
+    let mut pending = BTreeMap::<NodeId, AbortHandle>::new();
     loop {
-        let groups = Vec::from_iter(hints.noted.lock().keys().take(GROUPS_MAX).map(|it| it.0));
+        let groups =
+            Vec::from_iter(hints.local_backlogs.lock().keys().take(GROUPS_MAX).map(|hash| hash.0));
         if groups.is_empty() {
-            hints.has_notes.notified().await;
+            hints.has_local_backlogs.notified().await;
             continue;
         }
         while calls.try_join_next().is_some() {}
@@ -168,7 +172,7 @@ fn others(queues: &Queues) -> Vec<NodeId> {
         .image()
         .brokers()
         .active()
-        .map(|it| it.id)
+        .map(|broker| broker.id)
         .filter(|id| *id != queues.node.id)
         .collect()
 }
@@ -182,33 +186,34 @@ pub(super) struct BacklogWatcher<'a> {
     /// The time at which the hints for the current backlog stop, unless a member fetches some of
     /// it.
     gives_up_at: Option<Instant>,
-    note: Option<HintGuard<'a>>,
+    registration: Option<HintGuard<'a>>,
 }
 
 impl<'a> BacklogWatcher<'a> {
     pub(super) fn new(queues: &'a Queues, share: &'a SharePartition) -> Self {
         let watch = LogWatch::new(&share.hosted, Arc::default());
-        Self { queues, share, watch, gives_up_at: None, note: None }
+        Self { queues, share, watch, gives_up_at: None, registration: None }
     }
 
-    /// Notes the group if it has a backlog, and withdraws the note otherwise.
-    pub(super) fn look(&mut self) {
+    /// Registers the group if it has a backlog, and unregisters it otherwise.
+    pub(super) fn update(&mut self) {
         let offsets = self.offsets();
         let backlog = offsets.and_then(|offsets| self.share.with(|state| state.backlog(&offsets)));
         if backlog.is_some_and(|records| records > 0) {
             self.follow_backlog();
         } else {
-            (self.gives_up_at, self.note) = (None, None);
+            self.gives_up_at = None;
+            self.registration = None;
         }
         self.watch.park(offsets.as_ref().filter(|_| backlog == Some(0)));
     }
 
-    /// Waits for a reason to look again, other than those that wake the driver anyway.
+    /// Waits for a reason to update, other than those that wake the driver anyway.
     pub(super) async fn wait(&self) {
-        let rung = self.watch.notifier.0.notified();
-        match self.gives_up_at.filter(|_| self.note.is_some()) {
-            Some(at) => drop(timeout_at(at, rung).await),
-            None => rung.await,
+        let notified = self.watch.notifier.0.notified();
+        match self.gives_up_at.filter(|_| self.registration.is_some()) {
+            Some(at) => drop(timeout_at(at, notified).await),
+            None => notified.await,
         }
     }
 
@@ -219,22 +224,23 @@ impl<'a> BacklogWatcher<'a> {
         partition.leader().is_ok().then(|| partition.offsets())
     }
 
-    /// Begins a note once no fetch waits. Later fetches do not interrupt it, or the sender could
-    /// miss a backlog that is being worked off.
+    /// Registers the group once no fetch waits. Later fetches do not interrupt it, or the sender
+    /// could miss a backlog that is being consumed.
     fn follow_backlog(&mut self) {
         let now = Instant::now();
         let is_hinted = self.share.with(|state| {
             if std::mem::take(&mut state.has_delivered) {
                 self.gives_up_at = None;
             }
-            if self.note.is_none() && state.is_awaited() {
+            if self.registration.is_none() && state.is_awaited() {
                 state.backlog_watcher = Some(Arc::clone(&self.watch.notifier));
                 return false;
             }
             now < *self.gives_up_at.get_or_insert(now + state.rules.lock.min(TIMEOUT_MAX))
         });
-        let known = self.note.take();
+        let known = self.registration.take();
         let hints = &self.queues.hints;
-        self.note = is_hinted.then(|| known.unwrap_or_else(|| hints.note(&self.share.key.group)));
+        self.registration =
+            is_hinted.then(|| known.unwrap_or_else(|| hints.register(&self.share.key.group)));
     }
 }

@@ -52,7 +52,7 @@ pub(super) async fn load(queues: &Arc<Queues>, share: &SharePartition) -> i32 {
     }
 }
 
-/// Sends a request to the coordinator, and notes why it has to wait.
+/// Sends a request to the coordinator, and records why it has to wait.
 pub(super) async fn decide(
     queues: &Queues,
     share: &SharePartition,
@@ -117,10 +117,10 @@ async fn first_offset(queues: &Arc<Queues>, share: &SharePartition) -> Result<i6
         .hosted
         .lock_briefly()?
         .list_offset(OffsetSpec::AtTime(since, Isolation::ReadUncommitted))?;
-    let has_history = share.hosted.lock_briefly()?.has_remote_only_records();
+    let has_remote_records = share.hosted.lock_briefly()?.has_remote_only_records();
     let found = match listing {
         OffsetLookup::Known(listed) => Some(listed.offset).filter(|offset| offset.get() >= 0),
-        OffsetLookup::Search { search, .. } if has_history => {
+        OffsetLookup::Search { search, .. } if has_remote_records => {
             drop(search);
             let memory_pool = share.memory_pool();
             let partitions = &queues.partitions;
@@ -151,7 +151,7 @@ async fn first_offset(queues: &Arc<Queues>, share: &SharePartition) -> Result<i6
     Ok(found.unwrap_or(offsets.high_watermark).min(offsets.high_watermark).get())
 }
 
-/// Leaves a trace if a new group begins after the first record, because its lag does not show the
+/// Reports it if a new group begins after the first record, because its lag does not show the
 /// earlier ones.
 fn report_skipped(queues: &Queues, share: &SharePartition, start: i64) -> Result<(), ErrorCode> {
     const REMEDY: &str = "To deliver them, stop its members and run `sapwood group seek`. A group from `sapwood queue create` skips nothing.";
@@ -168,11 +168,11 @@ fn report_skipped(queues: &Queues, share: &SharePartition, start: i64) -> Result
     share.with(|state| state.skipped = Some((start, text.clone())));
     let notices = &queues.partitions.notices;
     let now = queues.node.date();
-    let is_told = notices.all().iter().any(|it| {
-        (it.topic.as_str(), it.group.as_deref()) == (partition.topic.as_str(), Some(group))
-            && it.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS
+    let is_reported = notices.all().iter().any(|notice| {
+        (notice.topic.as_str(), notice.group.as_deref()) == (partition.topic.as_str(), Some(group))
+            && notice.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS
     });
-    if !is_told {
+    if !is_reported {
         notices.add(now, (&partition.topic, Some(group)), text);
     }
     Ok(())

@@ -1,5 +1,5 @@
 //! A notifier, which wakes a task that waits at a share-partition, and the watch that lets a log
-//! ring it.
+//! trigger it.
 
 use std::sync::Arc;
 use std::task::{Wake, Waker};

@@ -52,7 +52,7 @@ impl Missing {
 #[derive(Debug)]
 pub(super) struct Originals {
     batches: Vec<RecordBatch>,
-    /// The offsets whose records cannot be had. Compaction has removed any other record that the
+    /// The offsets whose records cannot be read. Compaction has removed any other record that the
     /// batches lack.
     lost: Vec<(Range<i64>, Missing)>,
     /// Dead letters from this offset on need another read. An earlier one without a record gets no
@@ -75,9 +75,8 @@ impl Originals {
         largest.clamp(READ_BYTES_MAX, DECOMPRESSED_BYTES_MAX)
     }
 
-    /// Reads the records at the first of these offsets, which ascend. `reservation` is the
-    /// reservation, and gets the size of the read. Returns `None` if they are in the store, which
-    /// has not delivered them.
+    /// Reads the records at the first of these offsets, which ascend. `reservation` is resized to
+    /// the size of the read. Returns `None` if they are in the store, which has not delivered them.
     pub(super) async fn read(
         queues: &Queues,
         share: &SharePartition,
@@ -112,14 +111,14 @@ impl Originals {
                 offsets.partition_point(|offset| *offset < batch.header().base_offset.get());
             offsets.get(first).is_some_and(|it| *it < batch.header().next_offset().get())
         };
-        let mut unpacked = 0;
+        let mut decompressed_bytes = 0;
         for batch in std::mem::take(&mut self.batches).into_iter().filter(is_wanted) {
-            if unpacked >= READ_BYTES_MAX {
+            if decompressed_bytes >= READ_BYTES_MAX {
                 self.end = batch.header().base_offset.get();
                 break;
             }
             let size = batch.walk(DECOMPRESSED_BYTES_MAX, |_| {});
-            unpacked += size.as_ref().unwrap_or(&DECOMPRESSED_BYTES_MAX);
+            decompressed_bytes += size.as_ref().unwrap_or(&DECOMPRESSED_BYTES_MAX);
             let offsets = batch.header().base_offset.get()..batch.header().next_offset().get();
             match size {
                 Ok(size) => {

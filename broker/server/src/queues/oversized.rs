@@ -13,16 +13,16 @@ use super::partition::SharePartition;
 
 /// The interval at which waiting dead letters count as a failed attempt, and look for changes that
 /// the metadata does not announce.
-const REVIEW_INTERVAL: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The oversized dead letters of a share-partition. They count as held, which limits their number.
 #[derive(Debug, Default)]
 pub(super) struct Oversized {
     by_offset: BTreeMap<i64, Excess>,
-    /// The terms under which they do not fit.
+    /// The limits under which they do not fit.
     size_limits: Option<SizeLimits>,
-    /// The time of the next review, while there are any.
-    pub(super) review_at: Option<Instant>,
+    /// The time of the next check, while there are any.
+    pub(super) check_at: Option<Instant>,
 }
 
 impl Oversized {
@@ -35,49 +35,49 @@ impl Oversized {
         let (excess @ (bytes, (setting, limit)), size_limits) = why;
         warn!(group = %share.key.group, partition = %share.hosted.id, offset, bytes, setting, limit, "a dead letter is too large for its topic, and waits");
         share.metrics.dead_letter_failures.increment();
-        self.follow(Some(size_limits));
+        self.set_limits(Some(size_limits));
         self.by_offset.insert(offset, excess);
-        self.review_at.get_or_insert_with(|| Instant::now() + REVIEW_INTERVAL);
-        self.explain(share);
+        self.check_at.get_or_insert_with(|| Instant::now() + CHECK_INTERVAL);
+        self.update_description(share);
     }
 
-    /// Releases the dead letters that may fit now: all of them after a change of the terms, and
+    /// Releases the dead letters that may fit now: all of them after a change of the limits, and
     /// those whose records were deleted.
-    pub(super) fn review(&mut self, queues: &Queues, share: &SharePartition) {
-        let Some(review_at) = self.review_at else { return };
+    pub(super) fn recheck(&mut self, queues: &Queues, share: &SharePartition) {
+        let Some(check_at) = self.check_at else { return };
         let image = queues.node.image();
         let group = queues.node.resolve_group(&image, &share.key.group);
         let name = group.dead_letters(&queues.node.config()).ok().flatten();
         let topic = name.map(|name| queues.partitions.resolve_topic(&image, &name));
-        self.follow(topic.map(|topic| SizeLimits::new(&group, &topic)));
+        self.set_limits(topic.map(|topic| SizeLimits::new(&group, &topic)));
         if let Ok(offsets) = share.check_leader() {
             self.by_offset = self.by_offset.split_off(&offsets.start.get());
         }
         if self.by_offset.is_empty() {
-            self.review_at = None;
-        } else if review_at <= Instant::now() {
+            self.check_at = None;
+        } else if check_at <= Instant::now() {
             share.metrics.dead_letter_failures.increment();
-            self.review_at = Some(Instant::now() + REVIEW_INTERVAL);
+            self.check_at = Some(Instant::now() + CHECK_INTERVAL);
         }
-        self.explain(share);
+        self.update_description(share);
     }
 
-    fn follow(&mut self, size_limits: Option<SizeLimits>) {
+    fn set_limits(&mut self, size_limits: Option<SizeLimits>) {
         if std::mem::replace(&mut self.size_limits, size_limits) != size_limits {
             self.by_offset.clear();
         }
     }
 
     /// Names the largest dead letter, so that one change of the limit is enough.
-    fn explain(&self, share: &SharePartition) {
+    fn update_description(&self, share: &SharePartition) {
         let largest = self.by_offset.iter().max_by_key(|(_, (bytes, _))| *bytes);
         let sentence = largest.map(|(offset, (bytes, (setting, limit)))| {
             let others = match self.by_offset.len() {
                 1 => String::new(),
-                count => format!(" It is the largest of {count} such letters."),
+                count => format!(" It is the largest of {count} such records."),
             };
             format!(
-                "The dead letter of offset {offset} has {bytes} bytes, but its topic has {setting}={limit}.{others} Raise that limit, or set errors.deadletterqueue.on.failure=drop to write the letter without its content."
+                "The dead letter of offset {offset} has {bytes} bytes, but its topic has {setting}={limit}.{others} Raise that limit, or set errors.deadletterqueue.on.failure=drop to write the dead letter without its content."
             )
         });
         share.with(|state| state.oversized_dead_letters = sentence);

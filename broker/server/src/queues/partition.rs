@@ -1,14 +1,14 @@
 //! A share-partition on its leader: the window, the requests that wait for its records, and the
 //! confirmation of its changes.
 //!
-//! **Rounds.** The leader has one request in flight to the share coordinator. It is a write if the
-//! window has changed, and otherwise a check that the stored state is still this window's. A
-//! response to a member waits for a round trip that began after its request arrived. That stores its
-//! acknowledgements. It also keeps a replaced leader, or a window from before a reset, from
+//! **Round trips.** The leader has one request in flight to the share coordinator. It is a write if
+//! the window has changed, and otherwise a check that the stored state is still this window's. A
+//! response to a member waits for a round trip that began after its request arrived. That stores
+//! its acknowledgements. It also keeps a replaced leader, or a window from before a reset, from
 //! delivering records.
 //!
-//! **Turns.** Fetches queue up, and only the first one reads. So no member starves, and a new
-//! record wakes one fetch instead of all.
+//! **Fairness.** Fetches form a FIFO queue, and only the first one reads. So no member starves, and
+//! a new record wakes one fetch instead of all.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, LazyLock};
@@ -34,14 +34,14 @@ use crate::telemetry::QueueMetrics;
 use crate::telemetry::choices::MemoryCategory;
 
 /// The memory of a share-partition without its task and its window. It lasts until the last session
-/// has let go of it.
+/// has released it.
 const OWN_BYTES: usize = 2 << 10;
 /// The memory of its task and of an empty window.
 const TASK_BYTES: usize = 8 << 10;
 /// The memory of a range or a waiting record in a window.
 const TRACKED_BYTES: usize = 150;
-/// The number of those that a window may always track, so that its group advances however short its
-/// tenant is.
+/// The number of those that a window may always track, so that its group advances however little
+/// memory its tenant has.
 const TRACKED_MIN: usize = 64;
 
 type LazyMetrics = LazyLock<Arc<QueueMetrics>, Box<dyn FnOnce() -> Arc<QueueMetrics> + Send>>;
@@ -88,7 +88,7 @@ pub(crate) struct State {
     pub(crate) record_bytes: usize,
     /// True if a fetch has acquired records since the backlog watcher last found a backlog.
     pub(crate) has_delivered: bool,
-    /// Rung once, when the last fetch leaves the queue.
+    /// Woken once, when the last fetch leaves the queue.
     pub(super) backlog_watcher: Option<Arc<Notifier>>,
     /// The latest leader epoch. This broker has led in each one since the first.
     pub(super) epoch: LeaderEpoch,
@@ -100,7 +100,7 @@ pub(crate) struct State {
     /// The last round trip that a request waits for.
     round_trip_wanted: u64,
     sessions: usize,
-    /// True if a fetch has been in the queue since the last review.
+    /// True if a fetch has been in the queue since the last periodic check.
     is_fetched: bool,
     is_closed: bool,
     queue: VecDeque<Arc<Notifier>>,
@@ -114,14 +114,15 @@ impl State {
     /// Applies the group's current configuration.
     pub(crate) fn configure(&mut self, settings: GroupSettings, image: &Image) {
         self.rules = rules(&settings, image);
-        for window in self.window.iter_mut() {
+        if let Some(window) = &mut self.window {
             window.configure(&self.rules);
         }
         self.settings = Arc::new(settings);
     }
 
-    /// Notes that this broker leads in an epoch. Returns `false` if the log may have lost records:
-    /// it has missed an epoch, in which another broker may have led, or the topic was a copy.
+    /// Records that this broker leads in an epoch. Returns `false` if the log may have lost
+    /// records: it has missed an epoch, in which another broker may have led, or the topic was a
+    /// copy.
     pub(super) fn follow_epoch(&mut self, epoch: LeaderEpoch) -> bool {
         if epoch.get() - 1 == self.epoch.get() && !self.was_copy {
             self.epoch = epoch;
@@ -147,18 +148,18 @@ impl State {
 
     /// Returns whether no member fetches and nothing is pending, so that a reset of the stored
     /// state would affect no member.
-    pub(super) fn is_resting(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
     }
 
     /// Asks for a round trip that checks whether the stored state has been reset or deleted.
-    pub(super) fn review(&mut self) {
+    pub(super) fn request_state_check(&mut self) {
         self.is_fetched = self.is_awaited();
         self.request_round_trip();
     }
 
-    /// Begins a round trip if the window has changed or a request waits for one. Returns its number, and
-    /// the changes to write.
+    /// Begins a round trip if the window has changed or a request waits for one. Returns its
+    /// number, and the changes to write.
     ///
     /// If this broker may have been replaced, so may the coordinator that it knows. Only a
     /// replicated write proves otherwise.
@@ -172,10 +173,11 @@ impl State {
             window.touch();
         }
         let changes = window.begin_write();
-        (is_wanted || changes.is_some()).then(|| {
-            self.round_trips_begun += 1;
-            (self.round_trips_begun, changes)
-        })
+        if !is_wanted && changes.is_none() {
+            return None;
+        }
+        self.round_trips_begun += 1;
+        Some((self.round_trips_begun, changes))
     }
 
     /// Puts a fetch into the queue. Returns the offset at which to read if it is the first one, or
@@ -198,19 +200,24 @@ impl State {
         wanted
     }
 
-    /// Takes a fetch out of the queue.
+    /// Removes a fetch from the queue.
     pub(crate) fn dequeue_fetch(&mut self, notifier: &Arc<Notifier>) {
         let position = self.queue.iter().position(|one| Arc::ptr_eq(one, notifier));
-        if position.and_then(|position| self.queue.remove(position)).is_some()
-            && position == Some(0)
-        {
+        if let Some(position) = position {
+            self.queue.remove(position);
+        }
+        if position == Some(0) {
             self.wanted = None;
         }
-        self.backlog_watcher.take_if(|_| self.queue.is_empty()).into_iter().for_each(Wake::wake);
+        if self.queue.is_empty()
+            && let Some(watcher) = self.backlog_watcher.take()
+        {
+            watcher.wake();
+        }
     }
 
     /// Estimates the number of records that a fetch would find. Returns `None` if no member could
-    /// get any, whatever the log has.
+    /// get any, regardless of the log.
     pub(crate) fn backlog(&self, offsets: &Offsets) -> Option<i64> {
         self.wanted_offset().filter(|_| self.sessions > 0)?;
         Some(self.window.as_ref()?.backlog(offsets.visible(isolation(&self.settings)).get()))
@@ -260,7 +267,7 @@ fn own_bytes(key: &Key) -> usize {
 }
 
 impl SharePartition {
-    /// Returns `None` if the tenant cannot keep another one.
+    /// Returns `None` if the tenant has no memory for another one.
     pub(super) fn new(
         node: &NodeContext,
         key: Key,
@@ -322,8 +329,8 @@ impl SharePartition {
         self.state.lock().reservation.memory_pool().clone()
     }
 
-    /// Charges the window at its current size, and stops its growth while its tenant cannot keep
-    /// more. Returns whether it is stopped.
+    /// Reserves memory for the window at its current size, and stops its growth while its tenant
+    /// has no headroom. Returns whether it is stopped.
     pub(super) fn reserve_for_window(&self) -> bool {
         self.with(|state| {
             let Some(window) = &mut state.window else { return false };
@@ -391,7 +398,9 @@ impl SharePartition {
 
     /// Stops or resumes the delivery of records.
     pub(super) fn pause(&self, pause: Option<Pause>) {
-        self.with(|state| state.pause = state.pause.filter(|it| *it == Pause::Stopping).or(pause));
+        self.with(|state| {
+            state.pause = state.pause.filter(|current| *current == Pause::Stopping).or(pause)
+        });
     }
 
     /// Returns whether it is paused, and another leader would repeat no work. Dead letters that
@@ -400,7 +409,8 @@ impl SharePartition {
         let state = self.state.lock();
         let writes_dead_letters =
             state.dead_letter_failure.is_none() && state.oversized_dead_letters.is_none();
-        let is_quiet = state.window.as_ref().is_none_or(|it| it.is_quiet(writes_dead_letters));
+        let is_quiet =
+            state.window.as_ref().is_none_or(|window| window.is_quiet(writes_dead_letters));
         state.pause.is_some() && is_quiet
     }
 
@@ -432,11 +442,14 @@ impl SharePartition {
 
     pub(super) fn close(&self) {
         let mut state = self.state.lock();
-        (state.is_closed, state.window) = (true, None);
+        state.is_closed = true;
+        state.window = None;
         state.reservation.resize(own_bytes(&self.key));
         self.progress.send_modify(|(_, is_closed)| *is_closed = true);
         self.changed.send_replace(());
-        state.queue.drain(..).for_each(Wake::wake);
+        for fetch in state.queue.drain(..) {
+            fetch.wake();
+        }
     }
 
     /// Stores a window that was loaded, unless the share-partition has been closed.
@@ -445,8 +458,8 @@ impl SharePartition {
         self.with(|state| state.window = (!state.is_closed).then(|| load(state.rules.clone())));
     }
 
-    /// Adds a session, unless it is closed. A round trip checks that the group's offsets have not been
-    /// reset since it was loaded.
+    /// Adds a session, unless it is closed. A round trip checks that the group's offsets have not
+    /// been reset since it was loaded.
     pub(super) fn attach(self: &Arc<Self>, holder: &Arc<str>) -> Option<Attachment> {
         self.with(|state| {
             (!state.is_closed).then(|| {
@@ -465,7 +478,7 @@ impl SharePartition {
             self.hosted.lock_briefly().map_or(i64::MAX, |partition| partition.offsets().end.get());
         let state = self.state.lock();
         let counts = state.window.as_ref().map(Window::counts);
-        let start = counts.as_ref().map_or(-1, |it| it.start);
+        let start = counts.as_ref().map_or(-1, |counts| counts.start);
         let counts = counts.unwrap_or_default();
         Queue {
             topic: self.hosted.id.topic.to_string(),
@@ -509,7 +522,7 @@ impl Drop for Attachment {
         let now = self.share.clock.instant();
         self.share.with(|state| {
             state.sessions -= 1;
-            for window in state.window.iter_mut() {
+            if let Some(window) = &mut state.window {
                 window.release_all(&self.holder, now);
             }
         });

@@ -1,4 +1,4 @@
-//! The pace of a member: the time that it took for its last records.
+//! The processing time of a member, measured from a delivery to its next fetch.
 //!
 //! Members that wait together split a short backlog. Quick ones need not: tiny parts would cost
 //! more requests than they save time.
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// The time for which records may wait with a busy member, while another one is idle.
 const TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The pace of one member. An unknown member counts as slow.
+/// The speed of one member. An unknown member counts as slow.
 #[derive(Debug, Default)]
 pub(crate) struct ProcessingTime {
     /// The time and the size of the last delivery, until the member fetches again.
@@ -19,12 +19,12 @@ pub(crate) struct ProcessingTime {
 }
 
 impl ProcessingTime {
-    /// Notes that the member gets records.
+    /// Records that the member receives records.
     pub(crate) fn record_delivery(&mut self, now: Instant, records: i64) {
         self.delivered = Some((now, records));
     }
 
-    /// Notes a fetch. Returns the number of records that the member should finish within
+    /// Records a fetch. Returns the number of records that the member should finish within
     /// [`TIMEOUT`], and at least 1.
     pub(crate) fn record_fetch(&mut self, now: Instant) -> i64 {
         if let Some((at, records)) = self.delivered.take() {

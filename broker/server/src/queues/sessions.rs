@@ -23,7 +23,7 @@ const SUBSCRIPTION_BYTES: usize = 192;
 /// The principal, the group and the member. So no user can disturb the session of another.
 pub(crate) type SessionKey = [Arc<str>; 3];
 
-/// A partition.
+/// The topic id and the index of a partition.
 pub(crate) type PartitionKey = (TopicId, PartitionIndex);
 
 /// All share sessions of this broker.
@@ -90,8 +90,8 @@ impl Session {
         attachments.any(|it| it.share.with_window(|it| it.is_held_by(&self.holder)) == Some(true))
     }
 
-    /// Charges its partitions. Returns `false` if its tenant cannot keep them, and the session must
-    /// end.
+    /// Reserves memory for its partitions. Returns `false` if its tenant has no headroom for them,
+    /// and the session must end.
     pub(crate) fn reserve_for_partitions(&self) -> bool {
         let mut state = self.state.lock();
         let bytes = own_bytes(&self.key) + state.partitions.len() * SUBSCRIPTION_BYTES;

@@ -63,8 +63,8 @@ fn plain_accepts_only_the_right_password() {
     }
 }
 
-/// Previously, every token passed the tasks of its thread to another one, and a flood started
-/// hundreds.
+/// Previously, every token moved the other tasks of its thread to another thread, so a flood of
+/// tokens started hundreds of threads.
 #[test]
 fn only_a_login_that_hashes_a_password_is_slow() {
     assert!(!Login::NotRequired.is_slow(b"") && !pending().is_slow(b""));

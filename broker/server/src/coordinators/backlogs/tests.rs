@@ -193,14 +193,14 @@ fn a_group_without_members_is_active_only_after_it_was_seen_to_commit() {
 }
 
 #[test]
-fn a_group_keeps_its_troubles_between_its_turns_until_it_is_gone() {
+fn a_group_keeps_its_problems_between_its_samples_until_it_is_gone() {
     let backlogs = &mut Backlogs::default();
     sample(backlogs, 1_000, 0, [0, 100, 200], 100);
     backlogs.fill(&mut [], 5_000_000, |_, _| {});
     backlogs.keep_only(&[empty_group()], 5_000_000);
-    assert_eq!(backlogs.troubled().len(), 1);
+    assert_eq!(backlogs.needing_attention().len(), 1);
     backlogs.keep_only(&[], 5_010_000);
-    assert_eq!((backlogs.troubled().len(), backlogs.groups.len()), (0, 1));
-    backlogs.keep_only(&[], 5_010_000 + MEMORY_MS);
+    assert_eq!((backlogs.needing_attention().len(), backlogs.groups.len()), (0, 1));
+    backlogs.keep_only(&[], 5_010_000 + RETAINED_MS);
     assert!(backlogs.groups.is_empty());
 }

@@ -45,7 +45,7 @@ impl BrokerBalancer {
     }
 
     /// Continues the current plan, or looks for an imbalance if a check is due. The cluster must be
-    /// settled.
+    /// stable.
     pub(super) async fn step(&mut self, replication: &Arc<Replication>) {
         let image = replication.node.image();
         let clock = replication.node.platform.clock;
@@ -57,8 +57,9 @@ impl BrokerBalancer {
                 Ok(()) => info!("automatic balancing has finished"),
                 Err(why) => warn!(why, "automatic balancing has abandoned its plan"),
             }
-            (self.waiting, self.started) = Default::default();
-            self.schedule.rest(clock.instant());
+            self.waiting = VecDeque::new();
+            self.started = Vec::new();
+            self.schedule.start_cooldown(clock.instant());
         } else {
             let interval = replication.node.config().replication.cluster_balance_interval;
             if self.schedule.begin_check(clock.instant(), interval) {
@@ -78,15 +79,15 @@ impl BrokerBalancer {
             return;
         }
         self.supervised_at = now;
-        let is_gone = |id| image.brokers().get(id).is_none_or(|one| !one.is_writable());
+        let is_gone = |id| image.brokers().get(id).is_none_or(|broker| !broker.is_writable());
         let mut partitions = Vec::new();
-        for one in &self.started {
-            let id = &one.partition.id;
+        for planned_move in &self.started {
+            let id = &planned_move.partition.id;
             let Some(known) = image.partition(&id.topic, id.partition) else { continue };
-            if known.reassignment.is_none() || !known.replicas.starts_with(&one.replicas) {
+            if known.reassignment.is_none() || !known.replicas.starts_with(&planned_move.replicas) {
                 continue;
             }
-            if one.added().any(is_gone) {
+            if planned_move.added().any(is_gone) {
                 warn!(partition = %id, "automatic balancing is cancelling a move to an unavailable broker");
                 let topic = id.topic.to_string();
                 let partition = id.partition;
@@ -103,20 +104,20 @@ impl BrokerBalancer {
     }
 
     async fn check(&mut self, replication: &Arc<Replication>, image: &Image) {
-        let Some(mut survey) = survey(replication, image).await else { return };
+        let Some(mut inventory) = take_inventory(replication, image).await else { return };
         for topic in image.topics().iter() {
-            survey.replicas.extend(topic.numbered().map(|(partition, known)| {
+            inventory.replicas.extend(topic.numbered().map(|(partition, known)| {
                 (TopicPartition { topic: topic.name.clone(), partition }, known.replicas.to_vec())
             }));
         }
-        let open = open(&survey).into_keys().collect();
+        let open = open_brokers(&inventory).into_keys().collect();
         let planned = replication.node.platform.workers.run(move || {
-            let mut planner = survey.planner();
+            let mut planner = inventory.planner();
             let imbalance = planner.balance();
             (planner.moves(), imbalance)
         });
         let Ok((moves, imbalance)) = planned.await else { return };
-        let is_overloaded = self.overloads.note(imbalance.overloaded);
+        let is_overloaded = self.overloads.record(imbalance.overloaded);
         if self.schedule.end_check(open, imbalance.is_significant || is_overloaded) {
             self.overloads = Overloads::default();
             let partitions = moves.len();
@@ -129,20 +130,28 @@ impl BrokerBalancer {
     /// Completes the latest batch, and starts the next one. An error says why the plan is out of
     /// date.
     async fn advance(&mut self, replication: &Replication, image: &Image) -> Result<(), String> {
-        conclude(replication, image, &std::mem::take(&mut self.started)).await?;
+        finish_batch(replication, image, &std::mem::take(&mut self.started)).await?;
         if self.waiting.is_empty() {
             return Ok(());
         }
-        let mut rooms = open(&survey(replication, image).await.ok_or("a broker does not respond")?);
-        if !rooms.keys().eq(self.schedule.places()) {
+        let mut headroom_by_broker = open_brokers(
+            &take_inventory(replication, image).await.ok_or("a broker does not respond")?,
+        );
+        if !headroom_by_broker.keys().eq(self.schedule.targets()) {
             return Err("the available brokers have changed".into());
         }
         let batch = self.waiting.drain(..BATCH_MAX.min(self.waiting.len()));
-        let batch: Vec<Move> = batch.filter(|one| replicas(image, one).is_some()).collect();
-        for (one, id) in batch.iter().flat_map(|one| one.added().map(move |id| (one, id))) {
-            let left =
-                rooms.get(&id).and_then(|headroom| headroom.checked_sub(one.partition.bytes));
-            rooms.insert(id, left.ok_or_else(|| format!("broker {id} is running out of space"))?);
+        let batch: Vec<Move> =
+            batch.filter(|planned_move| replicas(image, planned_move).is_some()).collect();
+        for (planned_move, id) in batch
+            .iter()
+            .flat_map(|planned_move| planned_move.added().map(move |id| (planned_move, id)))
+        {
+            let left = headroom_by_broker
+                .get(&id)
+                .and_then(|headroom| headroom.checked_sub(planned_move.partition.bytes));
+            headroom_by_broker
+                .insert(id, left.ok_or_else(|| format!("broker {id} is running out of space"))?);
         }
         let moves = batch.iter().map(|Move { partition: before, replicas }| {
             let topic = before.id.topic.to_string();
@@ -161,18 +170,25 @@ impl BrokerBalancer {
             let to = ids(replicas);
             info!(partition = %before.id, ?from, ?to, "automatic balancing is reassigning a partition");
         }
-        (self.started, self.supervised_at) = (batch, replication.node.platform.clock.instant());
+        self.started = batch;
+        self.supervised_at = replication.node.platform.clock.instant();
         Ok(())
     }
 }
 
-/// Checks that a batch has arrived, and elects its preferred leaders.
-async fn conclude(replication: &Replication, image: &Image, batch: &[Move]) -> Result<(), String> {
-    let has_strayed = |one: &&Move| replicas(image, one).is_some_and(|now| *now != *one.replicas);
-    if let Some(one) = batch.iter().find(has_strayed) {
-        return Err(format!("the move of {} was cancelled or changed", one.partition.id));
+/// Checks that the moves of a batch have completed, and elects its preferred leaders.
+async fn finish_batch(
+    replication: &Replication,
+    image: &Image,
+    batch: &[Move],
+) -> Result<(), String> {
+    let has_diverged = |planned_move: &&Move| {
+        replicas(image, planned_move).is_some_and(|now| *now != *planned_move.replicas)
+    };
+    if let Some(planned_move) = batch.iter().find(has_diverged) {
+        return Err(format!("the move of {} was cancelled or changed", planned_move.partition.id));
     }
-    let ids = batch.iter().map(|one| &one.partition.id);
+    let ids = batch.iter().map(|planned_move| &planned_move.partition.id);
     let partitions: Vec<_> = ids.map(|id| (id.topic.to_string(), id.partition)).collect();
     if !partitions.is_empty() {
         let request = ElectLeaders { partitions: Some(partitions) };
@@ -188,27 +204,28 @@ fn replicas<'a>(image: &'a Image, of: &Move) -> Option<&'a [NodeId]> {
 }
 
 fn live(image: &Image) -> impl Iterator<Item = NodeId> {
-    image.brokers().iter().filter(|one| one.may_lead()).map(|one| one.id)
+    image.brokers().iter().filter(|broker| broker.may_lead()).map(|broker| broker.id)
 }
 
-/// Surveys the live brokers, without the partitions. Returns `None` if one of them does not
-/// respond.
-async fn survey(replication: &Replication, image: &Image) -> Option<ClusterInventory> {
+/// Takes an inventory of the live brokers, without the partitions. Returns `None` if one of them
+/// does not respond.
+async fn take_inventory(replication: &Replication, image: &Image) -> Option<ClusterInventory> {
     let each = live(image).map(async |id| {
-        let mut surveyed = super::survey(replication, id).await?;
+        let mut broker_inventory = super::take_inventory(replication, id).await?;
         // A broker that cannot write would never bring a new replica into sync.
         if !image.brokers().get(id)?.is_writable() {
-            surveyed.reserve = u64::MAX;
+            broker_inventory.reserve = u64::MAX;
         }
-        Some((id, surveyed))
+        Some((id, broker_inventory))
     });
     let brokers = join_all(each).await.into_iter().collect::<Option<_>>()?;
     Some(ClusterInventory { brokers, ..ClusterInventory::default() })
 }
 
-/// Returns the brokers that accept new replicas, with their room.
-fn open(survey: &ClusterInventory) -> BTreeMap<NodeId, u64> {
-    let brokers = survey.brokers.iter().map(|(id, surveyed)| surveyed.broker(*id));
+/// Returns the brokers that accept new replicas, with their free space in bytes.
+fn open_brokers(inventory: &ClusterInventory) -> BTreeMap<NodeId, u64> {
+    let brokers =
+        inventory.brokers.iter().map(|(id, broker_inventory)| broker_inventory.broker(*id));
     let open = brokers.filter(|placed| placed.state == State::Open);
     open.map(|placed| (placed.id, placed.headroom.unwrap_or(u64::MAX))).collect()
 }

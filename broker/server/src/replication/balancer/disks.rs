@@ -29,18 +29,21 @@ impl DiskBalancer {
         {
             return;
         }
-        let Some(surveyed) = super::survey(replication, replication.node.id).await else { return };
-        if surveyed.is_moving() {
-            return self.schedule.rest(now);
+        let Some(broker_inventory) = super::take_inventory(replication, replication.node.id).await
+        else {
+            return;
+        };
+        if broker_inventory.is_moving() {
+            return self.schedule.start_cooldown(now);
         }
-        let disks = surveyed.disks(|_| true);
+        let disks = broker_inventory.disks(|_| true);
         let moves = balance_disks(&disks);
         let is_significant = DiskMove::are_significant(&moves, &disks);
         if self
             .schedule
             .end_check(disks.into_iter().map(|disk| disk.path).collect(), is_significant)
         {
-            self.schedule.rest(now);
+            self.schedule.start_cooldown(now);
             let replicas = moves.len();
             let bytes = moves.iter().map(|one| one.bytes).sum::<u64>();
             info!(replicas, bytes, "automatic balancing is moving replicas between log dirs");

@@ -2,8 +2,8 @@
 //! planners of `sapwood cluster balance`.
 //!
 //! One broker balances the [`brokers`], and each broker balances its own [`disks`]. Both act only
-//! while the cluster is settled, and a [`schedule::BalanceSchedule`] keeps them from oscillating. All
-//! their state is soft. `docs/decisions/balancing.md` explains the design.
+//! while the cluster is stable, and a [`schedule::BalanceSchedule`] keeps them from oscillating.
+//! All their state is soft. `docs/decisions/balancing.md` explains the design.
 
 mod brokers;
 mod disks;
@@ -38,10 +38,11 @@ pub(super) async fn run(replication: Arc<Replication>) {
         sleep(TICK).await;
         let config = replication.node.config();
         if config.replication.cluster_balance == BalanceMode::Off {
-            (brokers, disks) = Default::default();
+            brokers = BrokerBalancer::default();
+            disks = DiskBalancer::default();
         } else if config.replication.cluster_moves_paused {
             // A pause keeps the current plan.
-        } else if !is_settled(&replication.node.image()) {
+        } else if !is_stable(&replication.node.image()) {
             brokers.supervise(&replication).await;
         } else {
             brokers.step(&replication).await;
@@ -53,15 +54,15 @@ pub(super) async fn run(replication: Arc<Replication>) {
 }
 
 /// Returns whether all replicas are in sync on live brokers, and no reassignment is in progress.
-fn is_settled(image: &Image) -> bool {
+fn is_stable(image: &Image) -> bool {
     let state_index = image.topics().state_index();
     !state_index.has(Anomaly::Reassigning)
         && !state_index.has(Anomaly::UnderReplicated)
         && state_index.brokers_with_replicas().all(|id| image.brokers().may_lead(id))
 }
 
-/// Asks a broker for its log dirs. This broker's reserve stands in for that of the other.
-async fn survey(replication: &Replication, id: NodeId) -> Option<BrokerInventory> {
+/// Asks a broker for its log dirs. Its minimum of free space is assumed to equal this broker's.
+async fn take_inventory(replication: &Replication, id: NodeId) -> Option<BrokerInventory> {
     let request = DescribeLogDirsRequest::default().with_topics(None);
     let error = match replication.node.peers.call(id, &request, VERSION).await {
         Ok(response) if response.error_code == 0 => {

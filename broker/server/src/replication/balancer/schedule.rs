@@ -1,4 +1,5 @@
-//! The pace of automatic balancing: decides when to look for an imbalance, and when to act on it.
+//! The schedule of automatic balancing: decides when to look for an imbalance, and when to act on
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,28 +7,28 @@ use std::time::Duration;
 use engine::machine::Instant;
 use protocol::ids::NodeId;
 
-/// The number of intervals for which a balancer rests after a plan.
-const REST_INTERVALS: u32 = 30;
+/// The number of intervals in the cooldown after a plan.
+const COOLDOWN_INTERVALS: u32 = 30;
 
 /// The number of checks in a row that must find the same broker overloaded. At the default
 /// interval, they take longer than a burst stays in the measured traffic.
 const OVERLOAD_CHECKS: u32 = 15;
 
 /// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the
-/// previous plan. `T` names a place for replicas: a broker or a log dir.
+/// previous plan. `T` identifies a target for replicas: a broker or a log dir.
 #[derive(Debug)]
 pub(super) struct BalanceSchedule<T> {
     checked_at: Option<Instant>,
-    /// The places at the last check. A change ends the rest, so that a new broker or disk is filled
-    /// promptly.
-    places: Vec<T>,
+    /// The targets at the last check. A change ends the cooldown, so that a new broker or disk is
+    /// filled promptly.
+    targets: Vec<T>,
     was_uneven: bool,
-    rests_since: Option<Instant>,
+    cooldown_since: Option<Instant>,
 }
 
 impl<T> Default for BalanceSchedule<T> {
     fn default() -> Self {
-        Self { checked_at: None, places: Vec::new(), was_uneven: false, rests_since: None }
+        Self { checked_at: None, targets: Vec::new(), was_uneven: false, cooldown_since: None }
     }
 }
 
@@ -37,29 +38,32 @@ impl<T: PartialEq> BalanceSchedule<T> {
         let is_due = self.checked_at.is_none_or(|at| now.since(at) >= interval);
         if is_due {
             self.checked_at = Some(now);
-            self.rests_since
-                .take_if(|at| now.since(*at) >= interval.saturating_mul(REST_INTERVALS));
+            self.cooldown_since
+                .take_if(|at| now.since(*at) >= interval.saturating_mul(COOLDOWN_INTERVALS));
         }
         is_due
     }
 
-    /// Notes the result of a check, and returns whether to start a plan.
-    pub(super) fn end_check(&mut self, places: Vec<T>, is_uneven: bool) -> bool {
-        if places != self.places {
-            (self.places, self.was_uneven, self.rests_since) = (places, false, None);
+    /// Records the result of a check, and returns whether to start a plan.
+    pub(super) fn end_check(&mut self, targets: Vec<T>, is_uneven: bool) -> bool {
+        if targets != self.targets {
+            self.targets = targets;
+            self.was_uneven = false;
+            self.cooldown_since = None;
         }
-        let is_uneven = is_uneven && self.rests_since.is_none();
+        let is_uneven = is_uneven && self.cooldown_since.is_none();
         std::mem::replace(&mut self.was_uneven, is_uneven) && is_uneven
     }
 
-    /// Returns the places at the last check.
-    pub(super) fn places(&self) -> &[T] {
-        &self.places
+    /// Returns the targets at the last check.
+    pub(super) fn targets(&self) -> &[T] {
+        &self.targets
     }
 
-    /// Begins a rest.
-    pub(super) fn rest(&mut self, now: Instant) {
-        (self.was_uneven, self.rests_since) = (false, Some(now));
+    /// Begins a cooldown.
+    pub(super) fn start_cooldown(&mut self, now: Instant) {
+        self.was_uneven = false;
+        self.cooldown_since = Some(now);
     }
 }
 
@@ -68,9 +72,9 @@ impl<T: PartialEq> BalanceSchedule<T> {
 pub(super) struct Overloads(BTreeMap<NodeId, u32>);
 
 impl Overloads {
-    /// Notes the result of a check, and returns whether an overload has lasted long enough to act
+    /// Records the result of a check, and returns whether an overload has lasted long enough to act
     /// on it.
-    pub(super) fn note(&mut self, overloaded: BTreeSet<NodeId>) -> bool {
+    pub(super) fn record(&mut self, overloaded: BTreeSet<NodeId>) -> bool {
         let checks = |id| (id, self.0.get(&id).map_or(1, |checks| checks.saturating_add(1)));
         self.0 = overloaded.into_iter().map(checks).collect();
         self.0.values().any(|checks| *checks >= OVERLOAD_CHECKS)
@@ -82,22 +86,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn traffic_that_wanders_between_brokers_is_not_a_lasting_overload() {
+    fn traffic_that_moves_between_brokers_is_not_a_lasting_overload() {
         let mut overloads = Overloads::default();
-        let mut note = |id| overloads.note(BTreeSet::from([NodeId(id)]));
-        assert!(!(0..100).any(|check| note(check / 14 % 2)));
-        assert_eq!((1..100).find(|_| note(7)), Some(15));
+        let mut record = |id| overloads.record(BTreeSet::from([NodeId(id)]));
+        assert!(!(0..100).any(|check| record(check / 14 % 2)));
+        assert_eq!((1..100).find(|_| record(7)), Some(15));
     }
 
     #[test]
-    fn a_plan_needs_a_lasting_imbalance_and_a_rest_unless_the_places_change() {
+    fn a_plan_needs_a_lasting_imbalance_and_a_cooldown_unless_the_targets_change() {
         let at = |minutes: u64| Instant(Duration::from_secs(60 * minutes));
         let mut schedule = BalanceSchedule::default();
-        let mut starts = |minute, places: u8, is_uneven| {
+        let mut starts = |minute, targets: u8, is_uneven| {
             let starts = schedule.begin_check(at(minute), Duration::from_secs(60))
-                && schedule.end_check((0..places).collect(), is_uneven);
+                && schedule.end_check((0..targets).collect(), is_uneven);
             if starts {
-                schedule.rest(at(minute));
+                schedule.start_cooldown(at(minute));
             }
             starts
         };
