@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use protocol::ids::NodeId;
 
 /// The time after which a clock reading expires. A running node sends one every few seconds.
-const FRESH: Duration = Duration::from_secs(10);
+const READING_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// The reading of a node's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) struct ClockReading {
 
 /// The active controller's answer to a [`ClockReading`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ClocksHeard {
+pub(crate) struct ClockOffsets {
     /// The reading of its own clock.
     pub(crate) wall_ms: i64,
     /// The offsets of the other nodes' clocks from the controller's, excluding the node that asked.
@@ -35,7 +35,7 @@ pub(crate) struct ClocksHeard {
 
 structs! {
     ClockReading { node, wall_ms }
-    ClocksHeard { wall_ms, ahead_ms }
+    ClockOffsets { wall_ms, ahead_ms }
 }
 
 /// The result of comparing a node's clock with the clocks of the other nodes.
@@ -58,17 +58,17 @@ pub(crate) struct Clocks(Arc<Mutex<BTreeMap<NodeId, (i64, Instant)>>>);
 
 impl Clocks {
     /// Stores the clock reading of another node, and returns the reply.
-    pub(crate) fn hear(&self, now: Now, reading: ClockReading) -> ClocksHeard {
+    pub(crate) fn exchange_reading(&self, now: Now, reading: ClockReading) -> ClockOffsets {
         let ClockReading { node, wall_ms } = reading;
         self.0.lock().insert(node, (wall_ms, now.instant));
-        ClocksHeard { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
+        ClockOffsets { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
     }
 
     /// Returns how far the clock of each node except `asking` is ahead of ours. Accounts for any
     /// jump of our clock since the readings arrived.
     pub(crate) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
-        heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);
+        heard.retain(|_, (_, at)| now.instant.since(*at) <= READING_AGE_MAX);
         let ahead = |(wall_ms, at): &(i64, Instant)| {
             let since = i64::try_from(now.instant.since(*at).as_millis()).unwrap_or(i64::MAX);
             wall_ms.saturating_add(since).saturating_sub(now.wall.get())
@@ -86,17 +86,17 @@ mod tests {
     #[test]
     fn a_node_learns_only_recent_clock_readings() {
         let clocks = Clocks::default();
-        let hear = |seconds: u64, node, ahead_ms| {
+        let exchange_reading = |seconds: u64, node, ahead_ms| {
             let wall_ms = 1000 * i64::try_from(seconds).expect("small");
             let now =
                 Now { instant: Instant(Duration::from_secs(seconds)), wall: TimestampMs(wall_ms) };
             let reading = ClockReading { node: NodeId(node), wall_ms: wall_ms + ahead_ms };
-            clocks.hear(now, reading).ahead_ms
+            clocks.exchange_reading(now, reading).ahead_ms
         };
-        assert!(hear(0, 2, 500).is_empty());
-        assert_eq!(hear(1, 3, -100), [500]);
-        assert_eq!(hear(2, 2, 700), [-100]);
-        assert_eq!(hear(12, 4, 0), [700], "node 3 was silent for too long");
+        assert!(exchange_reading(0, 2, 500).is_empty());
+        assert_eq!(exchange_reading(1, 3, -100), [500]);
+        assert_eq!(exchange_reading(2, 2, 700), [-100]);
+        assert_eq!(exchange_reading(12, 4, 0), [700], "node 3 was silent for too long");
     }
 
     /// Regression: after its clock had jumped, the active controller relied on old readings, and
@@ -108,7 +108,7 @@ mod tests {
             instant: Instant(Duration::from_secs(seconds)),
             wall: TimestampMs(wall_ms),
         };
-        clocks.hear(now(0, 1_000), ClockReading { node: NodeId(2), wall_ms: 1_000 });
+        clocks.exchange_reading(now(0, 1_000), ClockReading { node: NodeId(2), wall_ms: 1_000 });
         assert_eq!(clocks.ahead_of_us(now(1, 902_000), NodeId(1)), [-900_000]);
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use engine::metadata::Endpoint;
 use tokio::time::{Instant, sleep};
 
-use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
+use super::configured::{Answers, ConfiguredController, JoinOptions, RETRY_DELAY, address};
 use super::host::RaftHost;
 use super::message::NodeInfo;
 use super::quorum::{QuorumInfo, ReplicaInfo};
@@ -44,12 +44,12 @@ impl RaftHost {
             if let Some(why) = foreign_controller(me, &members, &others) {
                 return Err(StartError::OtherControllers(why));
             }
-            let mut silent = answers.iter().filter(|(_, answer)| answer.is_err());
-            let all_are_known = silent.all(|(named, _)| is_known(named, &members));
+            let mut unresponsive = answers.iter().filter(|(_, answer)| answer.is_err());
+            let all_are_known = unresponsive.all(|(named, _)| is_known(named, &members));
             if all_are_known || began.elapsed() >= UNKNOWN_WAIT_MAX {
                 return Ok(());
             }
-            sleep(ASK_AGAIN).await;
+            sleep(RETRY_DELAY).await;
             answers = self.call_all(me, options).await;
         }
     }
@@ -136,7 +136,8 @@ mod tests {
     /// voters.
     fn met(voters: &[i32], other: &NodeInfo, ours_answers: bool) -> Option<String> {
         let of_ours = |id| introduction(id, "ours");
-        let voter = |id: &i32| ReplicaInfo::unheard(NodeId(*id), of_ours(*id).directory_id);
+        let voter =
+            |id: &i32| ReplicaInfo::without_progress(NodeId(*id), of_ours(*id).directory_id);
         let voters = voters.iter().map(voter).collect();
         let members = QuorumInfo { voters, ..QuorumInfo::default() };
         let second = of_ours(2);

@@ -9,7 +9,7 @@ use protocol::ids::NodeId;
 use super::message::{NodeInfo, QuorumRole};
 
 /// The delay between two rounds of requests to the controllers.
-pub(crate) const ASK_AGAIN: Duration = Duration::from_millis(100);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// A controller in the configuration.
 #[derive(Clone, Debug)]

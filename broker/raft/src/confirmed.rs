@@ -32,13 +32,13 @@ const WRITE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The last known state of each member.
 #[derive(Debug, Default)]
-pub(crate) struct Known {
+pub(crate) struct ConfirmedStates {
     members: BTreeMap<DirectoryId, DurableState>,
     is_written: bool,
     written_at: Option<Instant>,
 }
 
-impl Known {
+impl ConfirmedStates {
     /// Reads the file of an earlier run. Damaged lines are ignored.
     pub(crate) fn read(disk: &AnyDisk, dir: &Path) -> io::Result<Self> {
         let text = match read_file(disk, &dir.join(CONFIRMED_FILE)) {
@@ -60,7 +60,7 @@ impl Known {
 
     /// Updates the state of a member. Ignores older states, since responses may arrive out of
     /// order.
-    pub(crate) fn note(&mut self, member: DirectoryId, confirmed: DurableState) {
+    pub(crate) fn record(&mut self, member: DirectoryId, confirmed: DurableState) {
         let known = self.members.get(&member).copied();
         if Some(confirmed) > known {
             self.members.insert(member, confirmed);
@@ -81,20 +81,20 @@ fn parse(line: &str) -> Option<(DirectoryId, DurableState)> {
 /// The votes and entries that each member has confirmed to this node. Clones share their state.
 #[derive(Clone, Debug)]
 pub(crate) struct Confirmations {
-    known: Arc<Mutex<Known>>,
+    known: Arc<Mutex<ConfirmedStates>>,
     writer: Writer,
 }
 
 impl Confirmations {
     /// Continues from the known state. `writer` writes the file.
-    pub(crate) fn new(known: Known, writer: Writer) -> Self {
+    pub(crate) fn new(known: ConfirmedStates, writer: Writer) -> Self {
         Self { known: Arc::new(Mutex::new(known)), writer }
     }
 
     /// Stores the state that a member has confirmed to be on its disk.
-    pub(crate) fn note(&self, member: DirectoryId, confirmed: DurableState) {
+    pub(crate) fn record(&self, member: DirectoryId, confirmed: DurableState) {
         let mut known = self.known.lock();
-        known.note(member, confirmed);
+        known.record(member, confirmed);
         if known.written_at.is_none_or(|at| at.elapsed() >= WRITE_INTERVAL) {
             self.write(&mut known);
         }
@@ -110,7 +110,7 @@ impl Confirmations {
         self.write(&mut self.known.lock());
     }
 
-    fn write(&self, known: &mut Known) {
+    fn write(&self, known: &mut ConfirmedStates) {
         if !known.is_written {
             self.writer.replace_confirmed(known.to_text());
             known.is_written = true;
@@ -144,21 +144,24 @@ mod tests {
 
     #[test]
     fn the_latest_confirmed_states_are_stored_and_read_back() {
-        let mut known = Known::default();
+        let mut known = ConfirmedStates::default();
         for entries in [7, 9, 8, 0] {
-            known.note(dir(3), state(5, 1, entries));
+            known.record(dir(3), state(5, 1, entries));
         }
-        known.note(dir(3), state(4, 2, 50));
-        known.note(dir(4), state(1, 4, 0));
+        known.record(dir(3), state(4, 2, 50));
+        known.record(dir(4), state(1, 4, 0));
         let expected = BTreeMap::from([(dir(3), state(5, 1, 9)), (dir(4), state(1, 4, 0))]);
         assert_eq!(known.members, expected);
 
         let disk = MemDisk::new();
         let folder = Path::new("/");
-        assert!(Known::read(&disk.any(), folder).expect("no file").members.is_empty());
+        assert!(ConfirmedStates::read(&disk.any(), folder).expect("no file").members.is_empty());
         let text = known.to_text() + "damaged\n";
         write_file(&disk.any(), &folder.join(CONFIRMED_FILE), text.as_bytes())
             .expect("the disk works");
-        assert_eq!(Known::read(&disk.any(), folder).expect("the file exists").members, expected);
+        assert_eq!(
+            ConfirmedStates::read(&disk.any(), folder).expect("the file exists").members,
+            expected
+        );
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! A broken cable causes no error. The kernel retransmits lost data with exponential backoff, and a
 //! connection that was silent for a minute may stay silent for another minute after the cable is
-//! repaired. So a connection without a response for [`SILENCE_MAX`] is replaced, and failed
+//! repaired. So a connection without a response for [`RESPONSE_TIMEOUT`] is replaced, and failed
 //! attempts to connect are retried at short intervals.
 
 use std::collections::BTreeMap;
@@ -34,7 +34,7 @@ const VERSION: i16 = 0;
 
 /// The time without a response after which a connection is replaced. Heartbeats that still arrive
 /// through it put off the fencing of a broker that gets no answers.
-const SILENCE_MAX: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout for connecting to a machine.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ struct OpenConnection {
     /// The time of its last response, or of its opening.
     answered_at: Instant,
     /// The time since which a message has waited in vain. Reset whenever a response arrives.
-    silent_since: Option<Instant>,
+    unanswered_since: Option<Instant>,
 }
 
 impl ControllerConnections {
@@ -114,7 +114,7 @@ impl ControllerConnections {
         let opened = OpenConnection {
             connection: connection.clone(),
             answered_at: Instant::now(),
-            silent_since: None,
+            unanswered_since: None,
         };
         self.open.lock().insert(key.clone(), opened);
         Ok(connection)
@@ -136,11 +136,12 @@ impl Drop for Awaited<'_> {
         let Some(entry) = open.get_mut(self.key) else { return };
         if self.is_answered {
             entry.answered_at = Instant::now();
-            entry.silent_since = None;
+            entry.unanswered_since = None;
             return;
         }
-        let silent_since = entry.silent_since.get_or_insert(self.sent_at.max(entry.answered_at));
-        if silent_since.elapsed() >= SILENCE_MAX {
+        let unanswered_since =
+            entry.unanswered_since.get_or_insert(self.sent_at.max(entry.answered_at));
+        if unanswered_since.elapsed() >= RESPONSE_TIMEOUT {
             open.remove(self.key);
         }
     }

@@ -48,7 +48,7 @@ struct Times {
 
 impl Contact {
     /// Notes the arrival of a message. `voter` is its sender, if that is a voter.
-    pub(crate) fn note(&self, voter: Option<NodeId>, message: &Message) {
+    pub(crate) fn record(&self, voter: Option<NodeId>, message: &Message) {
         let mut times = self.0.lock();
         if let Some(voter) = voter {
             times.voters.insert(voter, Instant::now());
@@ -67,7 +67,7 @@ impl Contact {
 
     /// Returns the time for which a follower needs no ticks, since their only use for it is to
     /// start an election.
-    pub(crate) fn rest_left(&self) -> Option<Duration> {
+    pub(crate) fn tick_pause(&self) -> Option<Duration> {
         let arrived = self.0.lock().leader?;
         REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
@@ -173,10 +173,10 @@ mod tests {
     async fn a_follower_rests_after_a_message_of_the_leader_but_not_until_an_election_is_due() {
         let contact = Contact::default();
         let arrived = Instant::now();
-        assert_eq!(contact.rest_left(), None);
+        assert_eq!(contact.tick_pause(), None);
         contact.record_leader(arrived);
-        sleep(contact.rest_left().expect("it rests")).await;
-        assert_eq!(contact.rest_left(), None);
+        sleep(contact.tick_pause().expect("it rests")).await;
+        assert_eq!(contact.tick_pause(), None);
         assert!(arrived.elapsed() < Duration::from_millis(ELECTION_MS.0));
     }
 }

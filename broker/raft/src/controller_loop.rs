@@ -18,13 +18,13 @@ use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
 use super::commit::{Committing, Outcome, commit, confirm, hand_over, outcome_of};
+use super::components::Components;
 use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
 use super::inbox::{ControllerInbox, ReplyTo};
 use super::options::{Deps, RaftOptions};
-use super::parts::Parts;
 use super::quorum::QuorumInfo;
-use super::receiver::{self, Heard};
+use super::receiver::{self, LastLeaderContact};
 use super::types::Metrics;
 use super::{disk_watchdog, membership};
 
@@ -48,7 +48,7 @@ const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Commits the active controller's proposals through Raft, and reports the results to it.
 pub(crate) struct ControllerLoop {
     failure_detector: FailureDetector,
-    pub(crate) parts: Parts,
+    pub(crate) parts: Components,
     deps: Deps,
     node: NodeId,
     submissions: mpsc::Receiver<Submission<ReplyTo>>,
@@ -61,7 +61,7 @@ pub(crate) struct ControllerLoop {
     role: Role,
     /// The previous leader, and the time at which a leader was last heard from.
     previous_leader: Option<NodeId>,
-    heard: Heard,
+    heard: LastLeaderContact,
     /// True if there are other members, so that heartbeats and elections are needed.
     has_peers: bool,
     /// True if Raft's timer runs.
@@ -87,14 +87,14 @@ enum Role {
 
 impl ControllerLoop {
     /// Creates the loop and its handle.
-    pub(crate) fn new(parts: Parts, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
+    pub(crate) fn new(parts: Components, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
         let (submissions, waiting) = mpsc::channel(WAITING_MAX);
         let (heartbeats, beats) = mpsc::channel(WAITING_MAX);
         let (close, closing) = watch::channel(false);
         let (closed, has_closed) = watch::channel(None);
         let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
         let clock = deps.platform.clock;
-        let heard = Heard::default();
+        let heard = LastLeaderContact::default();
         let clocks = Clocks::default();
         let inbox =
             ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
@@ -187,8 +187,8 @@ impl ControllerLoop {
             self.handle_metrics(&seen).await?;
             self.propose();
             self.answer();
-            let rest = self.regulate_ticks(seen.state);
-            let wake = self.until_wake().min(rest.unwrap_or(Duration::MAX));
+            let tick_pause = self.regulate_ticks(seen.state);
+            let wake = self.until_wake().min(tick_pause.unwrap_or(Duration::MAX));
             tokio::select! {
                 biased;
                 // The host was shut down or dropped.
@@ -265,12 +265,12 @@ impl ControllerLoop {
     /// the time until it may be needed again.
     fn regulate_ticks(&mut self, state: ServerState) -> Option<Duration> {
         let follows = matches!(state, ServerState::Follower | ServerState::Learner);
-        let rest = self.parts.contact.rest_left().filter(|_| follows);
-        let is_ticking = self.has_peers && rest.is_none();
+        let tick_pause = self.parts.contact.tick_pause().filter(|_| follows);
+        let is_ticking = self.has_peers && tick_pause.is_none();
         if std::mem::replace(&mut self.is_ticking, is_ticking) != is_ticking {
             self.parts.raft.runtime_config().tick(is_ticking);
         }
-        rest
+        tick_pause
     }
 
     /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.

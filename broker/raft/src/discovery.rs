@@ -27,10 +27,10 @@ use storage::dir::DirectoryId;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
-use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
-use super::discovery_step::{DiscoveryStep, judge};
+use super::configured::{Answers, ConfiguredController, JoinOptions, RETRY_DELAY, address};
+use super::discovery_step::{DiscoveryStep, next_step};
 use super::host::RaftHost;
-use super::membership::HEARD_WITHIN;
+use super::membership::LIVENESS_TIMEOUT;
 use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
 use super::network::Lane;
 use super::start_error::StartError;
@@ -43,7 +43,7 @@ const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 const JOIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The delay before a member repeats a request to the active controller.
-const JOIN_AGAIN: Duration = Duration::from_secs(1);
+const JOIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The interval at which a member checks its membership.
 const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,13 +59,13 @@ impl RaftHost {
     /// Creates a cluster, or waits until this node is a member of one. A node that is a member
     /// already only checks that the controllers in its configuration belong to the same cluster.
     ///
-    /// `objection` is awaited just before this node creates an empty cluster, and may return a
+    /// `veto` is awaited just before this node creates an empty cluster, and may return a
     /// reason against that.
     #[boxed]
     pub async fn join_quorum(
         &self,
         options: &JoinOptions,
-        objection: BoxFuture<'static, Option<String>>,
+        veto: BoxFuture<'static, Option<String>>,
     ) -> Result<(), StartError> {
         let mut is_participating = self.is_participating.clone();
         let mut me = self.unless_stopped(self.local.introduction().await).await?;
@@ -80,12 +80,12 @@ impl RaftHost {
             return self.check_cluster(&me, options, answers).await;
         }
         let mut last_logged = String::new();
-        let mut objection = Some(objection).filter(|_| self.local.adopted().is_none());
+        let mut veto = Some(veto).filter(|_| self.local.adopted().is_none());
         loop {
-            match judge(&me, self.local.adopted(), options, &answers) {
+            match next_step(&me, self.local.adopted(), options, &answers) {
                 DiscoveryStep::Create(founders) => {
-                    if let Some(objection) = objection.take()
-                        && let Some(why) = objection.await
+                    if let Some(veto) = veto.take()
+                        && let Some(why) = veto.await
                     {
                         return Err(StartError::NotCreated(why));
                     }
@@ -101,7 +101,7 @@ impl RaftHost {
             if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
                 return Ok(());
             }
-            sleep(ASK_AGAIN).await;
+            sleep(RETRY_DELAY).await;
             me = self.unless_stopped(self.local.introduction().await).await?;
             answers = self.call_all(&me, options).await;
         }
@@ -142,7 +142,7 @@ impl RaftHost {
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_current = !has_moved && member.features == me.features;
             let is_settled = is_current && (votes || options.role == QuorumRole::Observer);
-            let is_heard = self.is_leader() || self.local.hears_leader(2 * HEARD_WITHIN);
+            let is_heard = self.is_leader() || self.local.hears_leader(2 * LIVENESS_TIMEOUT);
             if is_settled && has_joined() && is_heard {
                 failed_checks = 0;
                 sleep(MEMBERSHIP_CHECK_INTERVAL).await;
@@ -155,7 +155,7 @@ impl RaftHost {
                 let known = self.known_controllers(&options.controllers);
                 log_if_new(&mut last_logged, self.request_join(&me, options, known).await);
             }
-            sleep(JOIN_AGAIN).await;
+            sleep(JOIN_RETRY_DELAY).await;
         }
     }
 
@@ -291,7 +291,7 @@ impl RaftHost {
                         Some(RelayedMessage { number, bytes: self.local.receive(bytes).await });
                 }
                 Ok(_) => {}
-                Err(_) => sleep(ASK_AGAIN).await,
+                Err(_) => sleep(RETRY_DELAY).await,
             }
         }
     }

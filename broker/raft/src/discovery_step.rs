@@ -31,7 +31,7 @@ pub(crate) enum DiscoveryStep {
 }
 
 /// Decides the next step. `adopted` is the metadata that this node has adopted.
-pub(crate) fn judge(
+pub(crate) fn next_step(
     me: &NodeInfo,
     adopted: Option<&Adopted>,
     options: &JoinOptions,
@@ -171,39 +171,44 @@ mod tests {
         ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
     }
 
-    fn judged(me: i32, answers: [Result<NodeInfo, String>; 2]) -> DiscoveryStep {
+    fn step_of(me: i32, answers: [Result<NodeInfo, String>; 2]) -> DiscoveryStep {
         let options = options([1, 2, 3].map(named).into());
         let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
-        judge(&introduction(me, false), None, &options, &others.zip(answers).collect::<Vec<_>>())
+        next_step(
+            &introduction(me, false),
+            None,
+            &options,
+            &others.zip(answers).collect::<Vec<_>>(),
+        )
     }
 
     #[test]
     fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
         let empty = |id| Ok(introduction(id, false));
         assert!(
-            matches!(judged(1, [empty(2), empty(3)]), DiscoveryStep::Create(all) if all.len() == 3)
+            matches!(step_of(1, [empty(2), empty(3)]), DiscoveryStep::Create(all) if all.len() == 3)
         );
-        assert!(matches!(judged(2, [empty(1), empty(3)]), DiscoveryStep::Wait(_)));
-        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), DiscoveryStep::Wait(_)));
-        let there = judged(1, [empty(2), Ok(introduction(3, true))]);
+        assert!(matches!(step_of(2, [empty(1), empty(3)]), DiscoveryStep::Wait(_)));
+        assert!(matches!(step_of(1, [empty(2), Err("refused".into())]), DiscoveryStep::Wait(_)));
+        let there = step_of(1, [empty(2), Ok(introduction(3, true))]);
         assert!(matches!(there, DiscoveryStep::Join(members) if members.len() == 1));
-        assert!(matches!(judged(1, [empty(2), empty(5)]), DiscoveryStep::Refuse(_)));
+        assert!(matches!(step_of(1, [empty(2), empty(5)]), DiscoveryStep::Refuse(_)));
     }
 
     #[test]
     fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
         let here = || ConfiguredController { id: None, endpoints: Vec::new().into() };
-        let judge = |me: i32, others: &[i32]| {
+        let next_step = |me: i32, others: &[i32]| {
             let options = options(others.iter().map(|_| here()).collect());
             let answers = others.iter().map(|id| Ok(introduction(*id, false)));
             let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
-            judge(&introduction(me, false), None, &options, &answers)
+            next_step(&introduction(me, false), None, &options, &answers)
         };
-        assert!(matches!(judge(1, &[1]), DiscoveryStep::Create(all) if all.len() == 1));
-        assert!(matches!(judge(1, &[1, 2, 3]), DiscoveryStep::Create(all) if all.len() == 3));
-        assert!(matches!(judge(2, &[1, 2, 3]), DiscoveryStep::Wait(_)));
+        assert!(matches!(next_step(1, &[1]), DiscoveryStep::Create(all) if all.len() == 1));
+        assert!(matches!(next_step(1, &[1, 2, 3]), DiscoveryStep::Create(all) if all.len() == 3));
+        assert!(matches!(next_step(2, &[1, 2, 3]), DiscoveryStep::Wait(_)));
         // Node 1 is not one of the configured controllers.
-        assert!(matches!(judge(1, &[2]), DiscoveryStep::Wait(_)));
+        assert!(matches!(next_step(1, &[2]), DiscoveryStep::Wait(_)));
     }
 
     #[test]
@@ -214,7 +219,12 @@ mod tests {
         };
         let options = options([1, 2].map(named).into());
         let theirs = |theirs| {
-            judge(&of(1, "ours"), None, &options, &[(&options.controllers[1], Ok(of(2, theirs)))])
+            next_step(
+                &of(1, "ours"),
+                None,
+                &options,
+                &[(&options.controllers[1], Ok(of(2, theirs)))],
+            )
         };
         assert!(matches!(theirs("theirs"), DiscoveryStep::OtherCluster(_)));
         assert!(matches!(theirs("ours"), DiscoveryStep::Create(_)));
@@ -234,7 +244,7 @@ mod tests {
                 of(me).adopted.map(|end| Adopted { end, voters, image: Image::default() });
             let others = options.controllers.iter().zip(1..).filter(|(_, id)| *id != me);
             let answers: Vec<_> = others.map(|(named, id)| (named, Ok(of(id)))).collect();
-            judge(&of(me), adopted.as_ref(), &options, &answers)
+            next_step(&of(me), adopted.as_ref(), &options, &answers)
         })
     }
 
@@ -258,10 +268,10 @@ mod tests {
         let empty = introduction(1, false);
         let restored = NodeInfo { adopted: Some(adopted.end), ..introduction(2, false) };
         let first =
-            judge(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
+            next_step(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
         assert!(matches!(first, DiscoveryStep::Wait(_)));
         let second =
-            judge(&restored, Some(&adopted), &options, &[(&options.controllers[0], Ok(empty))]);
+            next_step(&restored, Some(&adopted), &options, &[(&options.controllers[0], Ok(empty))]);
         assert!(matches!(second, DiscoveryStep::Create(_)));
     }
 }

@@ -24,7 +24,7 @@ pub(crate) async fn watch(raft: Raft, writer: Writer, term: u64, session: Durati
         now.state == ServerState::Leader && now.current_term == term && has_peers
     };
     while leads_others() {
-        match timeout(session / 2, writer.touch()).await {
+        match timeout(session / 2, writer.probe()).await {
             Ok(true) => sleep(session / 3).await,
             Ok(false) => return,
             Err(_) => {

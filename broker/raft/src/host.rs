@@ -293,7 +293,7 @@ impl RaftHost {
         let answer =
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match answer.map(|answer| Response::decode(&answer)) {
-            Ok(Ok(Response::ClocksHeard(heard))) => {
+            Ok(Ok(Response::ClockOffsets(heard))) => {
                 // The controller is assumed to have read its clock halfway between request and
                 // response.
                 let half = clock.instant().since(sent_at.instant).as_millis() / 2;

@@ -39,6 +39,7 @@ mod adopted;
 mod clocks;
 mod cluster_check;
 mod commit;
+mod components;
 mod configured;
 mod confirmed;
 mod connections;
@@ -62,7 +63,6 @@ mod membership;
 mod message;
 mod network;
 mod options;
-mod parts;
 mod quorum;
 mod quorum_recovery;
 #[cfg(test)]

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::journal::{Contents, JournalRecord};
-use super::snapshot::Saved;
+use super::snapshot::SavedPosition;
 use super::types::{Entry, LogId, Types, Vote};
 use super::writer::{Done, Writer};
 
@@ -38,12 +38,12 @@ pub(crate) struct LogStore {
     contents: Arc<Mutex<Contents>>,
     writer: Writer,
     /// The newest snapshot on disk.
-    saved: Saved,
+    saved: SavedPosition,
 }
 
 impl LogStore {
     /// Continues from the contents of the journal.
-    pub(crate) fn new(contents: Contents, writer: Writer, saved: Saved) -> Self {
+    pub(crate) fn new(contents: Contents, writer: Writer, saved: SavedPosition) -> Self {
         Self { contents: Arc::new(Mutex::new(contents)), writer, saved }
     }
 
@@ -187,7 +187,7 @@ mod tests {
             assert!(contents.add(JournalRecord::Entry(entry)));
         }
         let (writer, _) = Writer::new(journal, Workers::simulated(|| Duration::ZERO));
-        LogStore::new(contents, writer, Saved::default())
+        LogStore::new(contents, writer, SavedPosition::default())
     }
 
     #[tokio::test]

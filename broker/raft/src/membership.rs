@@ -27,7 +27,7 @@ use super::state_machine::Raft;
 use super::types::{Member, Membership, Metrics, error_text};
 
 /// A node that was heard from within this time is considered alive, and cannot be replaced.
-pub(crate) const HEARD_WITHIN: Duration = Duration::from_secs(3);
+pub(crate) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time after which a request to become a voter expires. Waiting nodes repeat their request
 /// more often than this.
@@ -37,7 +37,7 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
 /// The maximum time that a request waits for earlier changes.
-const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
+const PERMIT_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The interval at which a request checks whether an abandoned change has been committed.
 const COMMIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -97,8 +97,8 @@ impl Members {
         if let Some(elsewhere) = redirect(&self.metrics(), &self.addresses)? {
             return Ok(elsewhere);
         }
-        let turn = self.turn().await?;
-        let mut voters = turn.voters();
+        let permit = self.acquire_permit().await?;
+        let mut voters = permit.voters();
         match leaving {
             Leaving::Voter(id) => {
                 if !voters.remove(&id) {
@@ -111,7 +111,7 @@ impl Members {
                 self.change(ChangeMembers::ReplaceAllVoters(voters)).await?;
             }
             Leaving::Node(node) => {
-                let gone = &turn.directories_of(node) - &voters;
+                let gone = &permit.directories_of(node) - &voters;
                 // A removed broker stops receiving the metadata log, so a live one would never
                 // learn that it has to register again.
                 if is_alive(&self.metrics(), &gone) {
@@ -135,7 +135,7 @@ impl Members {
             if !leads || !is_changing(&metrics) {
                 return;
             }
-            if let Err(error) = self.turn().await {
+            if let Err(error) = self.acquire_permit().await {
                 debug!(error, "cannot complete an interrupted change of voters yet");
             }
         }
@@ -148,11 +148,11 @@ impl Members {
         id: DirectoryId,
         mut member: Member,
     ) -> Result<Option<u64>, String> {
-        let turn = self.turn().await?;
+        let permit = self.acquire_permit().await?;
         let node = member.node_id;
-        let voters = turn.voters();
-        let replaced = self.replaced_by(&turn, id, node)?;
-        if let Some(known) = turn.membership.get_node(&id) {
+        let voters = permit.voters();
+        let replaced = self.replaced_by(&permit, id, node)?;
+        if let Some(known) = permit.membership.get_node(&id) {
             // An operator who adds a voter specifies its addresses, but not its features.
             if member.features.is_empty() {
                 member.features.clone_from(&known.features);
@@ -199,16 +199,16 @@ impl Members {
         node: NodeId,
         role: QuorumRole,
     ) -> Result<Response, String> {
-        let mut turn = self.turn().await?;
-        let voters = turn.voters();
+        let mut permit = self.acquire_permit().await?;
+        let voters = permit.voters();
         if voters.contains(&id) {
             return Ok(Response::Accepted);
         }
-        let staying = &voters - &self.replaced_by(&turn, id, node)?;
+        let staying = &voters - &self.replaced_by(&permit, id, node)?;
         let new = if role == QuorumRole::VoterNow || staying != voters {
             BTreeSet::from([id])
         } else {
-            turn.granted(id, self.clock.instant())
+            permit.granted(id, self.clock.instant())
         };
         if !new.contains(&id) {
             return Ok(Response::JoinedAsObserver(
@@ -224,11 +224,11 @@ impl Members {
     /// nodes then have the same id.
     fn replaced_by(
         &self,
-        turn: &MembershipPermit<'_>,
+        permit: &MembershipPermit<'_>,
         id: DirectoryId,
         node: NodeId,
     ) -> Result<BTreeSet<DirectoryId>, String> {
-        let mut others = turn.directories_of(node);
+        let mut others = permit.directories_of(node);
         let metrics = self.metrics();
         others.remove(&id);
         if is_alive(&metrics, &others) || others.contains(&metrics.id) {
@@ -241,8 +241,8 @@ impl Members {
 
     /// Waits for all earlier changes. A change outlives a request that is dropped, so the lock
     /// alone is not enough.
-    async fn turn(&self) -> Result<MembershipPermit<'_>, String> {
-        let turn = async {
+    async fn acquire_permit(&self) -> Result<MembershipPermit<'_>, String> {
+        let permit = async {
             let candidates = self.candidates.lock().await;
             loop {
                 // Read Raft's state directly, because its metrics may not reflect the last change
@@ -260,7 +260,7 @@ impl Members {
                 }
             }
         };
-        timeout(TURN_WAIT_MAX, turn).await.map_err(|_| {
+        timeout(PERMIT_WAIT_MAX, permit).await.map_err(|_| {
             "an earlier change of the quorum is not complete. Check that a majority of the voters is running".to_owned()
         })?
     }
@@ -323,7 +323,7 @@ fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Response>
 /// Returns whether any of these members has responded recently.
 fn is_alive(metrics: &Metrics, these: &BTreeSet<DirectoryId>) -> bool {
     let heard = metrics.heartbeat.iter().flatten().filter(|(id, _)| these.contains(*id));
-    heard.filter_map(|(_, at)| at.as_ref()).any(|at| at.elapsed() < HEARD_WITHIN)
+    heard.filter_map(|(_, at)| at.as_ref()).any(|at| at.elapsed() < LIVENESS_TIMEOUT)
 }
 
 /// Returns the features that the other nodes of the cluster support.

@@ -23,7 +23,7 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
 use super::adopted::LogEnd;
-use super::clocks::{ClockReading, ClocksHeard};
+use super::clocks::{ClockOffsets, ClockReading};
 use super::format::Openraft;
 use super::quorum::QuorumInfo;
 use super::types::{DurableState, LogId, Member, SnapshotMeta, Types, Vote};
@@ -58,7 +58,7 @@ pub(crate) enum Message {
     /// Asks the leader for the progress of the quorum's members.
     Describe,
     /// Asks for the state that the member with this directory has confirmed. Any node may answer.
-    Recall(DirectoryId),
+    GetConfirmedState(DirectoryId),
     /// Reports the state of the leader's own disk. The leader infers the state of a follower's disk
     /// from that follower's answers.
     Confirm(Confirmation),
@@ -204,12 +204,12 @@ pub(crate) enum Response {
     Introduced(NodeInfo),
     /// To `Describe`: this node's view of the quorum.
     Described(QuorumInfo),
-    /// To `Recall`.
-    Remembers(LastKnownState),
+    /// To `GetConfirmedState`.
+    ConfirmedState(LastKnownState),
     /// The request failed for this reason.
     Refused(Arc<str>),
     /// To `CompareClocks`.
-    ClocksHeard(ClocksHeard),
+    ClockOffsets(ClockOffsets),
 }
 
 enums! {
@@ -225,7 +225,7 @@ enums! {
         8 => Describe,
         9 => Leave(it),
         10 => Fetch(it),
-        11 => Recall(it),
+        11 => GetConfirmedState(it),
         12 => Confirm(it),
         13 => CompareClocks(it),
     }
@@ -251,8 +251,8 @@ enums! {
         9 => JoinedAsObserver(it),
         10 => Redirect(it),
         11 => Fetched(it),
-        12 => Remembers(it),
-        13 => ClocksHeard(it),
+        12 => ConfirmedState(it),
+        13 => ClockOffsets(it),
     }
     AppendEntriesResponse<Types> via Openraft: "unknown append response" {
         0 => Success,
@@ -283,7 +283,11 @@ impl Message {
     pub(crate) const fn needs_no_receiver_id(&self) -> bool {
         matches!(
             self,
-            Self::Introduce(_) | Self::Join(_) | Self::Leave(_) | Self::Fetch(_) | Self::Recall(_)
+            Self::Introduce(_)
+                | Self::Join(_)
+                | Self::Leave(_)
+                | Self::Fetch(_)
+                | Self::GetConfirmedState(_)
         )
     }
 
@@ -416,7 +420,7 @@ mod tests {
             Message::Leave(Leaving::Voter(dir(3))),
             Message::Leave(Leaving::Node(NodeId(3))),
             Message::Fetch(Fetch { directory_id: dir(3), answered: Some(relayed.clone()) }),
-            Message::Recall(dir(3)),
+            Message::GetConfirmedState(dir(3)),
             Message::Confirm(Confirmation {
                 member: dir(3),
                 confirmed: DurableState::new(&vote, None),
@@ -449,11 +453,11 @@ mod tests {
             Response::JoinedAsObserver("they would be two".into()),
             Response::Redirect(Vec::new()),
             Response::Fetched(Some(relayed)),
-            Response::Remembers(LastKnownState {
+            Response::ConfirmedState(LastKnownState {
                 by: NodeId(3),
                 confirmed: Some(DurableState::new(&vote, Some(last))),
             }),
-            Response::ClocksHeard(ClocksHeard { wall_ms: 7, ahead_ms: vec![1, -1] }),
+            Response::ClockOffsets(ClockOffsets { wall_ms: 7, ahead_ms: vec![1, -1] }),
             Response::Described(QuorumInfo { epoch: 3, ..QuorumInfo::default() }),
         ];
         for answer in answers {

@@ -180,8 +180,8 @@ impl Peer {
     }
 
     /// Stores the state that the member has confirmed to be on its disk.
-    fn note(&self, vote: &Vote, last: Option<LogId>) {
-        self.network.confirmations.note(self.to, DurableState::new(vote, last));
+    fn record(&self, vote: &Vote, last: Option<LogId>) {
+        self.network.confirmations.record(self.to, DurableState::new(vote, last));
     }
 
     async fn request_vote(
@@ -242,8 +242,8 @@ impl RaftNetworkV2<Types> for Peer {
         match answer? {
             Response::Appended(answer) => {
                 match answer {
-                    AppendEntriesResponse::Success => self.note(&vote, last),
-                    AppendEntriesResponse::PartialSuccess(last) => self.note(&vote, last),
+                    AppendEntriesResponse::Success => self.record(&vote, last),
+                    AppendEntriesResponse::PartialSuccess(last) => self.record(&vote, last),
                     AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => {}
                 }
                 Ok(answer)
@@ -260,7 +260,7 @@ impl RaftNetworkV2<Types> for Peer {
         let vote = request.vote;
         let answer = self.request_vote(Message::Vote(request), option).await?;
         if answer.vote_granted {
-            self.note(&vote, None);
+            self.record(&vote, None);
         }
         Ok(answer)
     }

@@ -60,7 +60,7 @@ pub struct ReplicaInfo {
 impl ReplicaInfo {
     /// Creates a member without known progress.
     #[cfg(test)]
-    pub(crate) fn unheard(id: NodeId, directory_id: DirectoryId) -> Self {
+    pub(crate) fn without_progress(id: NodeId, directory_id: DirectoryId) -> Self {
         let endpoints = Arc::from([]);
         let log_end_offset = Offset(-1);
         Self { id, directory_id, endpoints, log_end_offset, last_heard: None, last_caught_up: None }

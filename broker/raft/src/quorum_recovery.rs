@@ -44,7 +44,7 @@ impl StoppedLog {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
         for id in members.keys().filter(|id| **id != me) {
-            self.log.known.note(*id, DurableState::abandoned(me));
+            self.log.known.record(*id, DurableState::abandoned(me));
         }
         let membership = Membership::new(vec![BTreeSet::from([me])], members)
             .map_err(|error| io::Error::other(error.to_string()))?;

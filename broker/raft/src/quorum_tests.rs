@@ -468,5 +468,5 @@ async fn the_only_controller_creates_its_cluster_in_one_round() {
         .join_quorum(&options, Box::pin(async { None }))
         .await
         .expect("it creates the cluster");
-    assert!(began.elapsed() < super::configured::ASK_AGAIN, "{:?}", began.elapsed());
+    assert!(began.elapsed() < super::configured::RETRY_DELAY, "{:?}", began.elapsed());
 }

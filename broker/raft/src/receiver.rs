@@ -16,6 +16,7 @@ use storage::dir::DirectoryId;
 
 use super::adopted::Adopted;
 use super::clocks::Clocks;
+use super::components::{Components, initialize};
 use super::confirmed::Confirmations;
 use super::contact::Contact;
 use super::inbox::ControllerInbox;
@@ -26,7 +27,6 @@ use super::message::{
     Submitted,
 };
 use super::options::{Deps, RaftOptions};
-use super::parts::{Parts, initialize};
 use super::quorum::QuorumInfo;
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::state_machine::Raft;
@@ -84,7 +84,7 @@ struct Receiver {
     members: Arc<Members>,
     clock: Clock,
     clocks: Clocks,
-    heard: Heard,
+    heard: LastLeaderContact,
     contact: Contact,
     confirmations: Confirmations,
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
@@ -97,7 +97,7 @@ struct Receiver {
 }
 
 /// The time at which a leader was last heard from.
-pub(crate) type Heard = Arc<Mutex<Option<Instant>>>;
+pub(crate) type LastLeaderContact = Arc<Mutex<Option<Instant>>>;
 
 struct IncomingSnapshot {
     from: Vote,
@@ -106,11 +106,11 @@ struct IncomingSnapshot {
 
 /// Creates the receiver, which answers other members.
 pub(crate) fn new(
-    parts: &Parts,
+    parts: &Components,
     options: &RaftOptions,
     deps: &Deps,
     inbox: &ControllerInbox,
-    (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &Heard, &Clocks),
+    (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &LastLeaderContact, &Clocks),
     is_participating: watch::Receiver<bool>,
 ) -> Arc<dyn LocalMember> {
     Arc::new(Receiver {
@@ -234,7 +234,7 @@ impl Receiver {
             );
         }
         let voter = sender.filter(|id| self.quorum.borrow().is_voter(*id));
-        self.contact.note(voter, &message);
+        self.contact.record(voter, &message);
         let raft = &self.raft;
         Ok(match message {
             Message::Vote(request) => {
@@ -260,12 +260,12 @@ impl Receiver {
             Message::Describe => {
                 Response::Described(self.quorum.borrow().clone().reported_by(self.node_id))
             }
-            Message::Recall(member) => {
+            Message::GetConfirmedState(member) => {
                 let confirmed = self.confirmations.of(member);
-                Response::Remembers(LastKnownState { by: self.node_id, confirmed })
+                Response::ConfirmedState(LastKnownState { by: self.node_id, confirmed })
             }
             Message::Confirm(Confirmation { member, confirmed }) => {
-                self.confirmations.note(member, confirmed);
+                self.confirmations.record(member, confirmed);
                 Response::Accepted
             }
             Message::Introduce(peer) => {
@@ -274,7 +274,7 @@ impl Receiver {
                 Response::Introduced(self.introduction().await?)
             }
             Message::CompareClocks(reading) => {
-                Response::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
+                Response::ClockOffsets(self.clocks.exchange_reading(self.clock.now(), reading))
             }
             Message::Join(joining) => self.members.add(joining).await?,
             Message::Leave(leaving) => self.members.remove(leaving).await?,

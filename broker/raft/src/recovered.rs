@@ -9,7 +9,7 @@ use storage::dir::DirectoryId;
 use storage::disk::AnyDisk;
 
 use super::addresses::Addresses;
-use super::confirmed::Known;
+use super::confirmed::ConfirmedStates;
 use super::journal::{self, Contents, Journal, JournalOptions};
 use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
 use super::snapshot::{self, AppliedState, Snapshots};
@@ -25,7 +25,7 @@ pub(crate) struct Recovered {
     pub(crate) snapshots: Snapshots,
     pub(crate) saved: Option<AppliedState>,
     /// The states that other members have confirmed to this node.
-    pub(crate) known: Known,
+    pub(crate) known: ConfirmedStates,
 }
 
 impl Recovered {
@@ -72,7 +72,7 @@ impl Recovered {
             return Err(missing_file(dir, "has a snapshot but no journal"));
         }
         let (journal, contents) = Journal::open(disk.clone(), dir, options)?;
-        let known = Known::read(&disk, dir).map_err(|error| {
+        let known = ConfirmedStates::read(&disk, dir).map_err(|error| {
             StartError::Unreadable(format!("{}: {error}", dir.join(CONFIRMED_FILE).display()))
         })?;
         let (snapshots, saved) = Snapshots::open(disk, dir)?;

@@ -42,7 +42,7 @@ const UNFINISHED: &str = ".unfinished";
 pub(crate) type Snapshot = openraft::Snapshot<LeaderId, DirectoryId, Member, SnapshotBytes>;
 
 /// The position of the newest snapshot on disk. openraft must not purge entries beyond it.
-pub(crate) type Saved = Arc<Mutex<Option<SnapshotMeta>>>;
+pub(crate) type SavedPosition = Arc<Mutex<Option<SnapshotMeta>>>;
 
 /// An image and its position in the log.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -123,7 +123,7 @@ pub(crate) enum DecodeError {
     Damaged,
     /// This release does not understand the content.
     #[error(transparent)]
-    Foreign(#[from] CodecError),
+    Unsupported(#[from] CodecError),
 }
 
 /// The bytes of a snapshot. They are read lazily, since openraft mostly needs only the position.
@@ -153,7 +153,7 @@ impl fmt::Debug for SnapshotBytes {
 pub(crate) struct Snapshots {
     disk: AnyDisk,
     dir: PathBuf,
-    saved: Saved,
+    saved: SavedPosition,
     /// The size of the snapshot that was read or written last.
     bytes: Arc<AtomicU64>,
     /// Locked while a snapshot is written or opened. False once the directory may be in use by
@@ -190,8 +190,13 @@ impl Snapshots {
         dir: &Path,
     ) -> Result<(Self, Option<AppliedState>), SnapshotError> {
         let open = Arc::new(Mutex::new(true));
-        let snapshots =
-            Self { disk, dir: dir.into(), saved: Saved::default(), bytes: Arc::default(), open };
+        let snapshots = Self {
+            disk,
+            dir: dir.into(),
+            saved: SavedPosition::default(),
+            bytes: Arc::default(),
+            open,
+        };
         let names = snapshots.names().map_err(|source| snapshots.error(dir, source))?;
         for name in names.iter().filter(|name| name.ends_with(UNFINISHED)) {
             let path = dir.join(name);
@@ -211,7 +216,7 @@ impl Snapshots {
     }
 
     /// Returns the position of the newest snapshot on disk.
-    pub(crate) fn saved(&self) -> Saved {
+    pub(crate) fn saved(&self) -> SavedPosition {
         Arc::clone(&self.saved)
     }
 

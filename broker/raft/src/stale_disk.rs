@@ -29,7 +29,7 @@ use super::writer::{CONFIRMED_FILE, Writer};
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The delay before silent controllers are asked again. Shorter than an election.
-const ASK_AGAIN: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Checks at startup that this member's disk holds all the state that it has confirmed.
 pub(crate) struct StaleDiskCheck {
@@ -47,7 +47,7 @@ pub(crate) struct StaleDiskCheck {
 }
 
 /// Controllers that have not responded yet.
-type Silent = Vec<Arc<[Endpoint]>>;
+type Unresponsive = Vec<Arc<[Endpoint]>>;
 
 impl StaleDiskCheck {
     /// Creates the check for the log of `writer`. All entries below `next` are applied.
@@ -72,7 +72,7 @@ impl StaleDiskCheck {
     ///
     /// # Errors
     /// If the disk is older than the state that this node has confirmed to another controller.
-    pub(crate) async fn run(&self) -> Result<Silent, String> {
+    pub(crate) async fn run(&self) -> Result<Unresponsive, String> {
         self.call_all(self.controllers.clone()).await
     }
 
@@ -81,10 +81,13 @@ impl StaleDiskCheck {
     ///
     /// # Errors
     /// As for [`StaleDiskCheck::run`].
-    pub(crate) async fn retry_silent(&self, mut silent: Silent) -> Result<(), String> {
-        while !silent.is_empty() {
-            sleep(ASK_AGAIN).await;
-            silent = self.call_all(silent).await?;
+    pub(crate) async fn retry_unresponsive(
+        &self,
+        mut unresponsive: Unresponsive,
+    ) -> Result<(), String> {
+        while !unresponsive.is_empty() {
+            sleep(RETRY_DELAY).await;
+            unresponsive = self.call_all(unresponsive).await?;
         }
         Ok(())
     }
@@ -97,22 +100,22 @@ impl StaleDiskCheck {
         synced.map(|synced| DurableState { entries: synced.entries.max(next), ..synced })
     }
 
-    async fn call_all(&self, controllers: Silent) -> Result<Silent, String> {
+    async fn call_all(&self, controllers: Unresponsive) -> Result<Unresponsive, String> {
         let answers = join_all(controllers.iter().map(|at| self.call(at))).await;
-        let mut silent = Vec::new();
+        let mut unresponsive = Vec::new();
         for (at, answer) in controllers.into_iter().zip(answers) {
             match answer {
-                Some(Response::Remembers(remembered)) => self.compare(remembered)?,
+                Some(Response::ConfirmedState(remembered)) => self.compare(remembered)?,
                 // Any other answer, such as a refusal, says nothing about this disk.
                 Some(_) => {}
-                None => silent.push(at),
+                None => unresponsive.push(at),
             }
         }
-        Ok(silent)
+        Ok(unresponsive)
     }
 
     async fn call(&self, at: &Arc<[Endpoint]>) -> Option<Response> {
-        let message = Message::Recall(self.directory.0).encode(None, self.node);
+        let message = Message::GetConfirmedState(self.directory.0).encode(None, self.node);
         let answer = timeout(ANSWER_WAIT_MAX, self.transport.call(at, Lane::Urgent, message));
         Response::decode(&answer.await.ok()?.ok()?).ok()
     }

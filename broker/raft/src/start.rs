@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::addresses::Addresses;
+use super::components::Components;
 use super::confirmed::Confirmations;
 use super::contact::Contact;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
@@ -24,7 +25,6 @@ use super::mailboxes::Mailboxes;
 use super::membership::Members;
 use super::network::Network;
 use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
-use super::parts::Parts;
 use super::recovered::Recovered;
 use super::runtime::seeded;
 use super::stale_disk::StaleDiskCheck;
@@ -74,8 +74,8 @@ impl RaftHost {
         let Platform { random, workers, .. } = deps.platform.clone();
         let (started, outcome) = oneshot::channel();
         let seed = random.seed();
-        let life = move || seeded(seed, open_and_run(disk, options, deps, started));
-        workers.spawn_dedicated("controller", life, |()| ()).map_err(StartError::Thread)?;
+        let run = move || seeded(seed, open_and_run(disk, options, deps, started));
+        workers.spawn_dedicated("controller", run, |()| ()).map_err(StartError::Thread)?;
         let panicked = || Err(StartError::Failed("its thread has panicked".into()));
         outcome.await.unwrap_or_else(|_| panicked())
     }
@@ -179,7 +179,7 @@ pub(crate) async fn open(
             return Err(StartError::Failed(why.to_string()));
         }
     };
-    let parts = Parts {
+    let parts = Components {
         members: Arc::new(Members::new(raft.clone(), addresses.clone(), deps.platform.clock)),
         raft,
         state_machine,

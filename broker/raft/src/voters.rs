@@ -11,7 +11,7 @@ use storage::dir::DirectoryId;
 use tokio::time::{Instant, sleep};
 
 use super::host::RaftHost;
-use super::membership::HEARD_WITHIN;
+use super::membership::LIVENESS_TIMEOUT;
 use super::message::{Joining, Leaving, Message, QuorumRole};
 use super::types::Member;
 
@@ -57,7 +57,7 @@ impl RaftHost {
     /// seconds.
     #[boxed]
     pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
-        let until = Instant::now() + 2 * HEARD_WITHIN;
+        let until = Instant::now() + 2 * LIVENESS_TIMEOUT;
         loop {
             let outcome = self.call_leader(Message::Leave(Leaving::Node(node))).await;
             if outcome.is_ok() || Instant::now() >= until {

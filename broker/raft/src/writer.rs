@@ -28,7 +28,7 @@ enum Task {
     /// Allocates this many bytes.
     Reserve(u64, oneshot::Sender<()>),
     /// Writes without changing anything, to check that the disk responds.
-    Touch(oneshot::Sender<()>),
+    Probe(oneshot::Sender<()>),
     /// Stops the writer after the current [`WriteBatch`] of requests.
     Close(oneshot::Sender<()>),
 }
@@ -68,7 +68,7 @@ impl Writer {
     /// Creates a writer for this journal. Nothing is written until the task runs.
     pub(crate) fn new(journal: Journal, workers: Workers) -> (Self, WriterTask) {
         let (sender, tasks) = mpsc::unbounded_channel();
-        let free_bytes = Arc::new(AtomicU64::new(journal.preallocate()));
+        let free_bytes = Arc::new(AtomicU64::new(journal.free_bytes()));
         let synced = Arc::new(Mutex::new(journal.state()));
         let writer = Self {
             tasks: sender,
@@ -122,9 +122,9 @@ impl Writer {
     }
 
     /// Waits until the disk has responded to a write. Returns false if the writer has ended.
-    pub(crate) async fn touch(&self) -> bool {
+    pub(crate) async fn probe(&self) -> bool {
         let (reply, done) = oneshot::channel();
-        self.tasks.send(Task::Touch(reply)).is_ok() && done.await.is_ok()
+        self.tasks.send(Task::Probe(reply)).is_ok() && done.await.is_ok()
     }
 
     /// Stops the writer, and waits until it has finished writing.
@@ -141,7 +141,7 @@ struct WriteBatch {
     records: Vec<JournalRecord>,
     confirmed: Option<String>,
     reserve: u64,
-    is_touched: bool,
+    probes_disk: bool,
     written: Vec<Done>,
     reserved: Vec<oneshot::Sender<()>>,
     closed: Vec<oneshot::Sender<()>>,
@@ -183,8 +183,8 @@ impl WriteBatch {
                 self.reserve += bytes;
                 self.reserved.push(reply);
             }
-            Task::Touch(reply) => {
-                self.is_touched = true;
+            Task::Probe(reply) => {
+                self.probes_disk = true;
                 self.reserved.push(reply);
             }
             Task::Close(reply) => self.closed.push(reply),
@@ -200,16 +200,16 @@ impl WriteBatch {
         synced: &Synced,
         workers: &Workers,
     ) -> Option<Journal> {
-        let Self { records, confirmed, reserve, is_touched, written, reserved, .. } = self;
+        let Self { records, confirmed, reserve, probes_disk, written, reserved, .. } = self;
         let purges = records.iter().any(|record| matches!(record, JournalRecord::Purge(_)));
-        let work = move || (write(&mut journal, &records, reserve, is_touched), Some(journal));
+        let work = move || (write(&mut journal, &records, reserve, probes_disk), Some(journal));
         let (outcome, journal) =
             workers.run(work).await.unwrap_or_else(|panicked| (Err(panicked.into()), None));
         if let Err(error) = &outcome {
             tracing::error!(%error, "cannot write the metadata log; it accepts no more writes");
         }
         for journal in journal.iter() {
-            free_bytes.store(journal.preallocate(), Ordering::Relaxed);
+            free_bytes.store(journal.free_bytes(), Ordering::Relaxed);
         }
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
             // Must precede the replies: other nodes must never learn of a state that is ahead of
@@ -234,14 +234,14 @@ fn write(
     journal: &mut Journal,
     records: &[JournalRecord],
     reserve: u64,
-    is_touched: bool,
+    probes_disk: bool,
 ) -> io::Result<()> {
     journal.check()?;
     if !records.is_empty() {
         journal.write(records)?;
         journal.sync()?;
-    } else if is_touched {
-        journal.touch()?;
+    } else if probes_disk {
+        journal.probe()?;
     }
     if reserve > 0 {
         journal.reserve(reserve);

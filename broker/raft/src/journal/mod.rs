@@ -191,8 +191,8 @@ impl Journal {
 
     /// Writes a zero byte to the zeroed space after the last record, to check that the disk
     /// responds.
-    pub(crate) fn touch(&mut self) -> io::Result<()> {
-        if self.preallocate() > 0 {
+    pub(crate) fn probe(&mut self) -> io::Result<()> {
+        if self.free_bytes() > 0 {
             let written = self.active.file.write_at(&[IoSlice::new(&[0])], self.active.end);
             self.failed |= written.is_err();
             written?;
@@ -225,11 +225,11 @@ impl Journal {
                 self.active.allocated = target;
             }
         }
-        self.preallocate()
+        self.free_bytes()
     }
 
     /// Returns the number of bytes that can be written without allocating space.
-    pub(crate) fn preallocate(&self) -> u64 {
+    pub(crate) fn free_bytes(&self) -> u64 {
         self.active.allocated - self.active.end
     }
 

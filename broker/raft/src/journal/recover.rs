@@ -55,7 +55,7 @@ pub(crate) enum OpenError {
     },
     /// A frame is intact, but this release does not understand it.
     #[error("{path}: {source}")]
-    Foreign {
+    Unsupported {
         /// The segment.
         path: PathBuf,
         /// The decoding error.
@@ -190,7 +190,7 @@ impl Replay {
         at: usize,
         frame: &Frame<'_>,
     ) -> Result<(), OpenError> {
-        let foreign = |source| OpenError::Foreign { path: segment.path.clone(), source };
+        let foreign = |source| OpenError::Unsupported { path: segment.path.clone(), source };
         let record = JournalRecord::take(frame.kind, frame.version, frame.body).map_err(foreign)?;
         if (at == 0) != matches!(record, JournalRecord::Head { .. }) {
             return Err(segment.damaged(at, "head frame missing or misplaced"));

@@ -23,7 +23,7 @@ use super::types::{Member, error_text};
 use super::writer::Writer;
 
 /// The Raft instance and the other components that the controller loop uses.
-pub(crate) struct Parts {
+pub(crate) struct Components {
     pub(crate) raft: Raft,
     pub(crate) state_machine: StateMachine,
     pub(crate) log: LogStore,
@@ -42,20 +42,20 @@ pub(crate) struct Parts {
     pub(crate) headroom: u64,
 }
 
-impl Parts {
+impl Components {
     /// Joins the quorum, unless the disk is stale. The returned future repeats the check with
     /// controllers that did not respond, and fails if one of them finds the disk stale.
     pub(crate) async fn begin(
         &self,
         is_participating: &watch::Sender<bool>,
     ) -> Result<BoxFuture<'static, Result<(), String>>, String> {
-        let silent = self.stale_disk.run().await?;
+        let unresponsive = self.stale_disk.run().await?;
         // Discovery waits for the signal, and may create a cluster if it finds the log empty. So
         // the first entry must be written before it.
         begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
         is_participating.send_replace(true);
         let stale_disk = Arc::clone(&self.stale_disk);
-        Ok(async move { stale_disk.retry_silent(silent).await }.boxed())
+        Ok(async move { stale_disk.retry_unresponsive(unresponsive).await }.boxed())
     }
 }
 
