@@ -1,4 +1,5 @@
-//! The facts for the health report about pipelines. `client::health` has the rules that judge them.
+//! The facts for the health report about pipelines. `client::health` has the rules that evaluate
+//! them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,8 +36,8 @@ impl Broker {
         PipelineFacts { are_complete: reports.len() == asked, reports }
     }
 
-    /// Dates the changes of leaders for the rule about silent topics, and forgets old writers. Must
-    /// be called every few seconds.
+    /// Records the times of leader changes for the rule about silent topics, and forgets old
+    /// writers. Must be called every few seconds.
     pub fn refresh_activity(&self) {
         let now = self.node.platform.clock.instant();
         self.access.writers.refresh(&self.image(), now);

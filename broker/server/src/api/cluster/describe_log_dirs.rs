@@ -98,9 +98,9 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
 fn find_named(broker: &Broker, wanted: &[DescribableLogDirTopic]) -> Vec<Arc<HostedPartition>> {
     let topics = broker.partitions.registry.topics();
     let mut found = BTreeMap::new();
-    for one in wanted {
-        let Some(topic) = topics.by_name(one.topic.as_str()) else { continue };
-        let hosted = one.partitions.iter().filter_map(|at| topic.partition(PartitionIndex(*at)));
+    for item in wanted {
+        let Some(topic) = topics.by_name(item.topic.as_str()) else { continue };
+        let hosted = item.partitions.iter().filter_map(|at| topic.partition(PartitionIndex(*at)));
         found.extend(hosted.map(|hosted| (hosted.key(), Arc::clone(hosted))));
     }
     found.into_values().collect()

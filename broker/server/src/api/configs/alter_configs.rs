@@ -40,22 +40,22 @@ impl Api for AlterConfigsRequest {
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
             let mut requested = Vec::new();
-            for one in &request.resources {
-                requested.push(values(&broker, &permissions, one).await);
+            for item in &request.resources {
+                requested.push(values(&broker, &permissions, item).await);
             }
             let shares = &broker.coordinators.config_shares;
             let _share = shares.admit(&broker.node, tenant, &mut requested, key_value).await;
             let validate_only = request.validate_only;
             let alter = |resources| controller::AlterConfigs { resources, validate_only };
             let outcomes = decide(&broker, requested, alter).await;
-            let named = once(|(one, _): &(AlterConfigsResource, _)| {
-                (one.resource_type, one.resource_name.clone())
+            let named = once(|(item, _): &(AlterConfigsResource, _)| {
+                (item.resource_type, item.resource_name.clone())
             });
             let resources = request.resources.into_iter().zip(outcomes).filter(named);
-            let responses = resources.map(|(one, outcome)| {
+            let responses = resources.map(|(item, outcome)| {
                 let result =
-                    AlterConfigsResourceResponse::default().with_resource_type(one.resource_type);
-                with_outcome!(result.with_resource_name(one.resource_name), outcome)
+                    AlterConfigsResourceResponse::default().with_resource_type(item.resource_type);
+                with_outcome!(result.with_resource_name(item.resource_name), outcome)
             });
             AlterConfigsResponse::default().with_responses(responses.collect())
         })

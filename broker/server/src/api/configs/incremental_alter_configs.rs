@@ -38,12 +38,12 @@ impl Api for IncrementalAlterConfigsRequest {
         let set = topics.flat_map(|topic| &topic.configs);
         warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
-            let is_logger = |one: &AlterConfigsResource| {
-                one.resource_type == ConfigResourceKind::BrokerLogger.code()
+            let is_logger = |item: &AlterConfigsResource| {
+                item.resource_type == ConfigResourceKind::BrokerLogger.code()
             };
             let mut stored = Vec::new();
-            for one in request.resources.iter().filter(|requested| !is_logger(requested)) {
-                stored.push(changes(&broker, &permissions, one).await);
+            for item in request.resources.iter().filter(|requested| !is_logger(requested)) {
+                stored.push(changes(&broker, &permissions, item).await);
             }
             let shares = &broker.coordinators.config_shares;
             let _share = shares.admit(&broker.node, tenant, &mut stored, key_value).await;
@@ -51,22 +51,22 @@ impl Api for IncrementalAlterConfigsRequest {
             let alter =
                 |resources| controller::IncrementalAlterConfigs { resources, validate_only };
             let mut outcomes = decide(&broker, stored, alter).await.into_iter();
-            let outcome = |one: AlterConfigsResource| {
-                let outcome = if is_logger(&one) {
-                    broker_loggers::alter(&broker, &one, request.validate_only)
+            let outcome = |item: AlterConfigsResource| {
+                let outcome = if is_logger(&item) {
+                    broker_loggers::alter(&broker, &item, request.validate_only)
                 } else {
                     outcomes.next().expect("an outcome for each resource")
                 };
-                (one, outcome)
+                (item, outcome)
             };
-            let named = once(|(one, _): &(AlterConfigsResource, _)| {
-                (one.resource_type, one.resource_name.clone())
+            let named = once(|(item, _): &(AlterConfigsResource, _)| {
+                (item.resource_type, item.resource_name.clone())
             });
             let resources = request.resources.into_iter().map(outcome).filter(named);
-            let responses = resources.map(|(one, outcome)| {
+            let responses = resources.map(|(item, outcome)| {
                 let result =
-                    AlterConfigsResourceResponse::default().with_resource_type(one.resource_type);
-                with_outcome!(result.with_resource_name(one.resource_name), outcome)
+                    AlterConfigsResourceResponse::default().with_resource_type(item.resource_type);
+                with_outcome!(result.with_resource_name(item.resource_name), outcome)
             });
             IncrementalAlterConfigsResponse::default().with_responses(responses.collect())
         })

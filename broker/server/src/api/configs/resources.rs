@@ -19,9 +19,9 @@ macro_rules! needs_on_each_resource {
             authorization.each(
                 self,
                 |request| &mut request.resources,
-                |permissions, one| {
-                    let kind = one.resource_type;
-                    let name = &one.resource_name;
+                |permissions, item| {
+                    let kind = item.resource_type;
+                    let name = &item.resource_name;
                     super::resources::authorize_resource(
                         permissions,
                         Operation::$operation,

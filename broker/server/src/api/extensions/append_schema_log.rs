@@ -11,7 +11,7 @@ impl Handler for AppendSchemaLog {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<bool, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<bool, ApiError> {
         crate::schemas::append::serve(&from.broker.schema_log, self).await
     }
 }

@@ -8,8 +8,8 @@ impl Handler for CallRegistry {
     const ON_CONTROLLERS: bool = false;
     const NEEDS: &str = "as for the same request over HTTP";
 
-    async fn handle(self, from: Sender) -> Result<RegistryReply, ApiError> {
-        let Sender { broker, handlers, tenant, permissions, .. } = from;
+    async fn handle(self, from: RequestSender) -> Result<RegistryReply, ApiError> {
+        let RequestSender { broker, handlers, tenant, permissions, .. } = from;
         let Some(registry) = handlers.registry else { return Ok(disabled_reply()) };
         Ok(registry.handle(&broker, Caller { tenant, permissions }, self).await)
     }

@@ -7,7 +7,7 @@ use super::prelude::*;
 impl Handler for ChangeLink {
     changes_links!();
 
-    async fn handle(self, from: Sender) -> Result<Vec<LinkCheck>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<LinkCheck>, ApiError> {
         let LinkChange { action, link, dry_run, fence, force } = self.change.clone();
         let outcome = crate::link::change::run(&from.broker.links, self.change).await;
         if !dry_run {

@@ -7,7 +7,7 @@ impl Handler for ClaimBackups {
 
     needs!(Alter on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         let backups = self.keys.len();
         let accepts_loss = self.accepts_loss;
         Box::pin(crate::backups::admin::claim(&from.broker.backups, self.keys, accepts_loss))

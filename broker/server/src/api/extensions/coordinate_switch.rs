@@ -10,7 +10,7 @@ impl Handler for CoordinateSwitch {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<Progress>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<Progress>, ApiError> {
         crate::link::peer::handle(&from.broker.links, self).await
     }
 }

@@ -7,7 +7,7 @@ use super::prelude::*;
 impl Handler for DescribeBacklogs {
     const NEEDS: &str = "Describe on each Group and each Topic, to list it";
 
-    async fn handle(self, from: Sender) -> Result<Vec<Backlog>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<Backlog>, ApiError> {
         let mut backlogs = from.broker.coordinators.measure_backlogs().await;
         let wanted = BTreeSet::from_iter(&self.groups);
         backlogs.retain(|backlog| {

@@ -9,7 +9,7 @@ impl Handler for DescribeForeignBackups {
     // It names the topics of another cluster, to which no ACL of this one applies.
     needs!(Alter on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<ForeignRecords, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<ForeignRecords, ApiError> {
         Box::pin(crate::backups::admin::describe_foreign(&from.broker.backups)).await
     }
 }

@@ -12,7 +12,7 @@ impl Handler for DescribeLinks {
         may_describe_links(authorization.permissions)
     }
 
-    async fn handle(self, from: Sender) -> Result<Vec<LinkDescription>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<LinkDescription>, ApiError> {
         crate::link::describe::here(&from.broker.links, self.name.as_deref())
     }
 }

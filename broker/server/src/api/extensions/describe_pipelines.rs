@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for DescribePipelines {
     const NEEDS: &str = "Describe on Cluster, to list the clients of other users; Describe on each Group and each Topic, to list it";
 
-    async fn handle(self, from: Sender) -> Result<Pipelines, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Pipelines, ApiError> {
         from.blocking(move |from| {
             let mut pipelines = if self.topics.is_empty() {
                 from.broker.describe_pipelines()

@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for DescribeQuotaUsage {
     needs!(DescribeConfigs on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<QuotaUsage>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<QuotaUsage>, ApiError> {
         from.blocking(|from| from.broker.access().quota_usage()).await
     }
 }

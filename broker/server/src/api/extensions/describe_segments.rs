@@ -6,7 +6,7 @@ use super::prelude::*;
 impl Handler for DescribeSegments {
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<PartitionSegments>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<PartitionSegments>, ApiError> {
         from.blocking(|from| from.broker.partitions.describe_segments()).await
     }
 }

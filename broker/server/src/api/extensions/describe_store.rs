@@ -7,7 +7,7 @@ impl Handler for DescribeStore {
 
     needs!(Describe on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Option<StoreState>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Option<StoreState>, ApiError> {
         from.blocking(|from| from.broker.backups.describe_store()).await
     }
 }

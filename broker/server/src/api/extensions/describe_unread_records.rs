@@ -13,7 +13,7 @@ impl Handler for DescribeUnreadRecords {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<PartitionUnreadRecords>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<PartitionUnreadRecords>, ApiError> {
         from.blocking(move |from| from.broker.coordinators.describe_unread_records(&self)).await
     }
 }

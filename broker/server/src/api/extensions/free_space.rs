@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for FreeSpace {
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<NewStart>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<NewStart>, ApiError> {
         from.blocking(move |from| from.broker.partitions.free_space(&self)).await
     }
 }

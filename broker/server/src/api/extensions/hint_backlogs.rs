@@ -8,7 +8,7 @@ impl Handler for HintBacklogs {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         from.broker.queues.hints.receive(&self);
         Ok(())
     }

@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for ImportUsers {
     changes_links!();
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         let outcome = crate::link::admin::import_users(&from.broker.links, &self.users).await;
         for user in &self.users {
             let change = format!("import user {}", user.name);

@@ -8,7 +8,7 @@ impl Handler for InitializeStore {
 
     needs!(Alter on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         Box::pin(crate::backups::admin::initialize(&from.broker.backups)).await?;
         tracing::info!(principal = %from.client.principal, "initialized an empty object store");
         Ok(())

@@ -7,7 +7,7 @@ impl Handler for ListBackups {
 
     needs!(Describe on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<ListedBackup>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<ListedBackup>, ApiError> {
         crate::backups::admin::list(&from.broker.backups).await
     }
 }

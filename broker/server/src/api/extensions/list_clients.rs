@@ -14,7 +14,7 @@ const LISTED_BYTES_MIN: usize = 1 << 20;
 impl Handler for ListClients {
     const NEEDS: &str = "Describe on Cluster, to list the clients of other users; Describe on each Topic, to see its name";
 
-    async fn handle(self, from: Sender) -> Result<Vec<ClientActivity>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<ClientActivity>, ApiError> {
         let sees_all = from.may_describe(ResourceType::Cluster, CLUSTER_NAME);
         from.blocking(move |from| {
             let now = from.broker.node.platform.clock.instant();

@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for ListDeletedTopics {
     const NEEDS: &str = "Delete on each Topic, or Alter or Delete on Cluster, to list it";
 
-    async fn handle(self, from: Sender) -> Result<Vec<DeletedTopic>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<DeletedTopic>, ApiError> {
         let mut topics = from.broker.partitions.deleted_topics();
         if !from.owns_trash() {
             topics.retain(|topic| from.may_delete(&topic.name));

@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for ListPeerFailures {
     needs!(Describe on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<PeerFailure>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<PeerFailure>, ApiError> {
         Ok(from.broker.node.peers.failures())
     }
 }

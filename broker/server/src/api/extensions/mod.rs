@@ -59,7 +59,7 @@ mod prelude {
     pub(super) use protocol::ids::TopicId;
 
     pub(super) use super::Handler;
-    pub(super) use super::sender::{Sender, changes_links, may_describe_links};
+    pub(super) use super::sender::{RequestSender, changes_links, may_describe_links};
     pub(super) use crate::api::prelude::*;
 }
 
@@ -87,7 +87,10 @@ trait Handler: Extension {
         Ok(())
     }
 
-    fn handle(self, from: Sender) -> impl Future<Output = Result<Self::Response, ApiError>> + Send;
+    fn handle(
+        self,
+        from: RequestSender,
+    ) -> impl Future<Output = Result<Self::Response, ApiError>> + Send;
 }
 
 impl<E: Handler> Api for E {
@@ -113,7 +116,8 @@ impl<E: Handler> Api for E {
         let broker = Arc::clone(call.broker);
         let tenant = call.peer.tenant();
         let handlers = call.handlers.clone();
-        let from = Sender { broker, handlers, client, tenant, permissions: call.permissions };
+        let from =
+            RequestSender { broker, handlers, client, tenant, permissions: call.permissions };
         let reply = async move {
             match Handler::handle(request, from).await {
                 Ok(content) => Reply { content: Some(content), ..Reply::default() },

@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for PredictTrim {
     const NEEDS: &str = "Delete on each Topic, to list it";
 
-    async fn handle(mut self, from: Sender) -> Result<Vec<TrimEffect>, ApiError> {
+    async fn handle(mut self, from: RequestSender) -> Result<Vec<TrimEffect>, ApiError> {
         from.blocking(move |from| {
             let image = from.broker.image();
             self.partitions.retain(|partition| {

@@ -7,7 +7,7 @@ impl Handler for ProbeStore {
 
     needs!(Alter on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Vec<String>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<String>, ApiError> {
         Ok(Box::pin(crate::backups::probe::run(&from.broker.backups)).await)
     }
 }

@@ -11,7 +11,7 @@ use super::prelude::*;
 impl Handler for PurgeDeletedTopics {
     const NEEDS: &str = "Delete on each Topic, or Alter or Delete on Cluster";
 
-    async fn handle(self, from: Sender) -> Result<Vec<Uuid>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Vec<Uuid>, ApiError> {
         let image = from.broker.image();
         let owns_trash = from.owns_trash();
         let mut topics = Vec::new();

@@ -11,7 +11,7 @@ impl Handler for QueryConsole {
     // Answers name topics and groups, so the permission to describe the cluster is not enough.
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Option<Bytes>, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Option<Bytes>, ApiError> {
         let Some(console) = &from.handlers.console else { return Ok(None) };
         Ok(console.handle(&from.broker, self.question).await)
     }

@@ -9,7 +9,7 @@ impl Handler for ReadSchemaLog {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<SchemaLogPart, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<SchemaLogPart, ApiError> {
         crate::schemas::read::serve(&from.broker.schema_log, self.after).await
     }
 }

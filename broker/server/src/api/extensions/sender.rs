@@ -10,7 +10,7 @@ use crate::access::permissions::Permissions;
 use crate::scheduling::Tenant;
 
 /// The sender of a request, and the broker that it has reached.
-pub(super) struct Sender {
+pub(super) struct RequestSender {
     pub(super) broker: Arc<Broker>,
     pub(super) handlers: ExtensionHandlers,
     pub(super) client: Client,
@@ -18,7 +18,7 @@ pub(super) struct Sender {
     pub(super) permissions: Permissions,
 }
 
-impl Sender {
+impl RequestSender {
     pub(super) fn may_describe(&self, resource: ResourceType, name: &str) -> bool {
         self.permissions.may_see(Operation::Describe, resource, name)
     }

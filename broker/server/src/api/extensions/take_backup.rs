@@ -10,7 +10,7 @@ impl Handler for TakeBackup {
 
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<Bytes, ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<Bytes, ApiError> {
         crate::backups::snapshot::serve(&from.broker.backups, self).await
     }
 }

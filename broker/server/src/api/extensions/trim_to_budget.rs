@@ -5,7 +5,7 @@ use super::prelude::*;
 impl Handler for TrimToBudget {
     needs!(ClusterAction on Cluster);
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         from.blocking(move |from| from.broker.partitions.trim_to_budget(&self)).await
     }
 }

@@ -7,7 +7,7 @@ use super::prelude::*;
 impl Handler for UndeleteTopic {
     const NEEDS: &str = "Alter on Cluster";
 
-    async fn handle(self, from: Sender) -> Result<(), ApiError> {
+    async fn handle(self, from: RequestSender) -> Result<(), ApiError> {
         let id = TopicId(self.id);
         let mut allowed =
             from.permissions.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME);

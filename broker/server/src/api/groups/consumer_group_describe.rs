@@ -125,17 +125,18 @@ fn member_of(version: i16, member: DescribedConsumer, image: &Image) -> Member {
 }
 
 /// Groups partitions by topic. Those of deleted topics are left out.
-fn assignment(places: impl Iterator<Item = TopicIdPartition>, image: &Image) -> Assignment {
-    let places: Vec<_> = places.collect();
-    let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {
-        let topic = image.topics().by_id(places[0].0)?;
-        let partitions = places.iter().map(|(_, index)| index.get()).collect();
-        Some(
-            TopicPartitions::default()
-                .with_topic_id(topic.id.0)
-                .with_topic_name(TopicName(wire(&topic.name)))
-                .with_partitions(partitions),
-        )
-    });
+fn assignment(partition_keys: impl Iterator<Item = TopicIdPartition>, image: &Image) -> Assignment {
+    let partition_keys: Vec<_> = partition_keys.collect();
+    let topics =
+        partition_keys.chunk_by(|one, other| one.0 == other.0).filter_map(|partition_keys| {
+            let topic = image.topics().by_id(partition_keys[0].0)?;
+            let partitions = partition_keys.iter().map(|(_, index)| index.get()).collect();
+            Some(
+                TopicPartitions::default()
+                    .with_topic_id(topic.id.0)
+                    .with_topic_name(TopicName(wire(&topic.name)))
+                    .with_partitions(partitions),
+            )
+        });
     Assignment::default().with_topic_partitions(topics.collect())
 }

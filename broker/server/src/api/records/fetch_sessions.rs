@@ -112,8 +112,9 @@ impl Sessions {
 
     /// Ends the idle sessions, and those that their tenants can no longer keep.
     pub(crate) fn evict_expired(&self, now: Instant) {
-        let is_over =
-            |it: &Cached| now.since(it.used_at) >= IDLE_MAX || !it.memory_pool.can_retain(0);
+        let is_over = |cached: &Cached| {
+            now.since(cached.used_at) >= IDLE_MAX || !cached.memory_pool.can_retain(0)
+        };
         for shard in &self.shards {
             let ids: Vec<i32> = shard.lock().keys().copied().collect();
             // One at a time, because each one that ends frees headroom for the others of its

@@ -38,7 +38,7 @@ use crate::logs::searches::Search;
 const SEARCHES_MAX: usize = 32;
 
 /// The results of the searches in partitions with a history.
-type Searched = BTreeMap<Key, Result<Option<FoundTimestamp>, ErrorCode>>;
+type RemoteResults = BTreeMap<Key, Result<Option<FoundTimestamp>, ErrorCode>>;
 
 impl Api for ListOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=11;
@@ -50,11 +50,11 @@ impl Api for ListOffsetsRequest {
         let broker = Arc::clone(call.broker);
         let version = call.version();
         if !request.topics.iter().flat_map(|topic| &topic.partitions).any(is_search) {
-            return Stage::Ready(list(&broker, version, request, &Searched::new()));
+            return Stage::Ready(list(&broker, version, request, &RemoteResults::new()));
         }
         let quota_owner = QuotaOwner::new(&call, QuotaMeter::of(&call));
         Stage::waiting(async move {
-            let searched = Box::pin(search_histories(&broker, &quota_owner, &request)).await;
+            let searched = Box::pin(search_remote_logs(&broker, &quota_owner, &request)).await;
             let shared = Arc::clone(&broker);
             let job = move || list(&shared, version, request, &searched);
             quota_owner.run(&broker.records.searches, job).await
@@ -86,15 +86,15 @@ fn is_search(wanted: &ListOffsetsPartition) -> bool {
 }
 
 /// Searches the requested partitions that have a history.
-async fn search_histories(
+async fn search_remote_logs(
     broker: &Broker,
     quota_owner: &QuotaOwner,
     request: &ListOffsetsRequest,
-) -> Searched {
+) -> RemoteResults {
     let partitions = &broker.partitions;
     let queue = &broker.records.searches;
     if broker.image().remote().is_empty() {
-        return Searched::new();
+        return RemoteResults::new();
     }
     let limit = match request.timeout_ms {
         1.. => duration(request.timeout_ms),
@@ -149,7 +149,7 @@ fn list(
     broker: &Broker,
     version: i16,
     request: ListOffsetsRequest,
-    searched: &Searched,
+    searched: &RemoteResults,
 ) -> ListOffsetsResponse {
     let isolation = isolation(request.isolation_level);
     let topics = request.topics.into_iter().map(|topic| {
@@ -188,7 +188,7 @@ fn listed(
     topic: &str,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
-    searched: &Searched,
+    searched: &RemoteResults,
 ) -> Result<ListedOffset, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
@@ -200,7 +200,7 @@ fn listed(
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
     let listing = partition.list_offset(sought)?;
-    let has_history = partition.has_remote_only_records();
+    let has_remote_only_records = partition.has_remote_only_records();
     drop(partition);
     let (search, below) = match listing {
         OffsetLookup::Known(listed) => return Ok(listed),
@@ -208,8 +208,8 @@ fn listed(
     };
     let found = match searched.get(&hosted.key()).copied() {
         Some(found) => Ok(found?),
-        // The history has only just begun.
-        None if has_history => return Err(ErrorCode::OffsetNotAvailable),
+        // The first local segment was deleted after the remote searches.
+        None if has_remote_only_records => return Err(ErrorCode::OffsetNotAvailable),
         None => search.run(),
     };
     match found {
@@ -235,14 +235,14 @@ fn before(
     broker: &Broker,
     topic: &str,
     wanted: &ListOffsetsPartition,
-    searched: &Searched,
+    searched: &RemoteResults,
 ) -> Result<Vec<ListedOffset>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
     let hosted = broker.partitions.find(&topics, TopicRef::Name(topic), index)?;
-    let places = hosted.lock()?.segment_boundaries()?;
+    let boundaries = hosted.lock()?.segment_boundaries()?;
     let reached = match wanted.timestamp {
-        LATEST => places.len(),
+        LATEST => boundaries.len(),
         EARLIEST => 1,
         0.. => {
             let at_time = wanted.clone().with_current_leader_epoch(LeaderEpoch::NONE.get());
@@ -250,12 +250,12 @@ fn before(
                 listed(broker, topic, &at_time, Isolation::ReadUncommitted, searched)?.offset;
             // Count the segments that lie entirely before the timestamp: those whose successor
             // starts at or before `first`.
-            let later = places.iter().skip(1).filter(|place| **place <= first).count();
-            if first == NOTHING.offset { places.len() } else { later }
+            let later = boundaries.iter().skip(1).filter(|boundary| **boundary <= first).count();
+            if first == NOTHING.offset { boundaries.len() } else { later }
         }
         _ => 0,
     };
-    let newest_first = places.into_iter().take(reached).rev().take(offsets_max(wanted));
+    let newest_first = boundaries.into_iter().take(reached).rev().take(offsets_max(wanted));
     let found: Vec<_> = newest_first.map(|offset| ListedOffset { offset, ..NOTHING }).collect();
     Ok(if found.is_empty() { vec![NOTHING] } else { found })
 }

@@ -22,11 +22,11 @@ impl Api for OffsetForLeaderEpochRequest {
         authorization.each(
             self,
             |request| &mut request.topics,
-            |permissions, one| {
+            |permissions, item| {
                 permissions.require_or_cluster(
                     Operation::Describe,
                     ResourceType::Topic,
-                    &one.topic,
+                    &item.topic,
                     Operation::ClusterAction,
                 )
             },

@@ -91,12 +91,12 @@ pub(in crate::api) fn log_in(
     client.login = peer.login.session().map(Session::method);
     match (&claim, &answer) {
         (Some((mechanism, user)), Err(code)) => {
-            let fault = match (known_user, user) {
+            let failure = match (known_user, user) {
                 (Some(_), _) => "wrong password",
                 (None, Some(_)) => "unknown user",
                 (None, None) => "invalid credentials",
             };
-            let reason = &format!("{fault} for {}", mechanism.name());
+            let reason = &format!("{failure} for {}", mechanism.name());
             let login = FailedLogin {
                 address: client.address,
                 client_id: &client.id,

@@ -51,12 +51,12 @@ macro_rules! api {
 
 api! {
     InitializeShareGroupStateRequest 0..=0, CHANGES_MAX => InitializeShareGroupStateResponse.TopicResult,
-    |request, it: InitialState| Request::Initialize { state_epoch: it.state_epoch, start: it.start_offset, keeps_existing: request.keeps_existing },
+    |request, input: InitialState| Request::Initialize { state_epoch: input.state_epoch, start: input.start_offset, keeps_existing: request.keeps_existing },
     done
 }
 api! {
     ReadShareGroupStateRequest 0..=0, CHANGES_MAX => ReadShareGroupStateResponse.ReadStateResult,
-    |_, it: Reading| Request::Read { leader_epoch: it.leader_epoch, epoch_starts: it.epoch_starts },
+    |_, input: Reading| Request::Read { leader_epoch: input.leader_epoch, epoch_starts: input.epoch_starts },
     state
 }
 api! { WriteShareGroupStateRequest 0..=1, RANGES_MAX => WriteShareGroupStateResponse.TopicResult, |_, change| Request::Write(change), done }

@@ -90,20 +90,20 @@ impl Api for AddPartitionsToTxnRequest {
         if version >= INTER_BROKER_SINCE {
             let transactions = request.transactions.into_iter();
             let results: Vec<_> =
-                transactions.map(|one| handle_inter_broker(&broker, one)).collect();
+                transactions.map(|item| handle_inter_broker(&broker, item)).collect();
             return Stage::waiting(async move {
                 AddPartitionsToTxnResponse::default()
                     .with_results_by_transaction(join_all(results).await)
             });
         }
         let topics = request.v3_and_below_topics;
-        if named(&topics).any(|one| one.topic.is_internal()) {
+        if named(&topics).any(|item| item.topic.is_internal()) {
             return Stage::Ready(to_response(&topics, refused_as_internal));
         }
         let partitions = match partitions(&topics, &broker.image()) {
             Ok(partitions) => partitions,
             Err(missing) => {
-                return Stage::Ready(to_response(&topics, |one| refused(&missing, one)));
+                return Stage::Ready(to_response(&topics, |item| refused(&missing, item)));
             }
         };
         let requested = AddPartitions {
@@ -131,17 +131,17 @@ fn partitions(
     topics: &[AddPartitionsToTxnTopic],
     image: &Image,
 ) -> Result<BTreeSet<TopicPartition>, BTreeSet<TopicPartition>> {
-    let (existing, missing): (BTreeSet<_>, BTreeSet<_>) = named(topics).partition(|one| {
-        image.topic(&one.topic).is_some_and(|topic| topic.partition(one.partition).is_some())
+    let (existing, missing): (BTreeSet<_>, BTreeSet<_>) = named(topics).partition(|item| {
+        image.topic(&item.topic).is_some_and(|topic| topic.partition(item.partition).is_some())
     });
-    let count: usize = topics.iter().map(|one| one.partitions.len()).sum();
+    let count: usize = topics.iter().map(|item| item.partitions.len()).sum();
     if missing.is_empty() && named(topics).count() == count { Ok(existing) } else { Err(missing) }
 }
 
 /// Returns the error code for one partition of a request that was refused because some of its
 /// partitions do not exist.
-fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
-    if missing.contains(one) {
+fn refused(missing: &BTreeSet<TopicPartition>, item: &TopicPartition) -> ErrorCode {
+    if missing.contains(item) {
         ErrorCode::UnknownTopicOrPartition
     } else {
         ErrorCode::OperationNotAttempted
@@ -149,8 +149,8 @@ fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCod
 }
 
 /// Returns Kafka's error code for one partition of a client's request that names an internal topic.
-fn refused_as_internal(one: &TopicPartition) -> ErrorCode {
-    if one.topic.is_internal() {
+fn refused_as_internal(item: &TopicPartition) -> ErrorCode {
+    if item.topic.is_internal() {
         ErrorCode::TopicAuthorizationFailed
     } else {
         ErrorCode::OperationNotAttempted
@@ -158,9 +158,9 @@ fn refused_as_internal(one: &TopicPartition) -> ErrorCode {
 }
 
 fn named(topics: &[AddPartitionsToTxnTopic]) -> impl Iterator<Item = TopicPartition> {
-    let topics = topics.iter().filter_map(|one| Some((TopicName::new(&one.name).ok()?, one)));
-    topics.flat_map(|(topic, one)| {
-        let partitions = one.partitions.iter().map(|index| PartitionIndex(*index));
+    let topics = topics.iter().filter_map(|item| Some((TopicName::new(&item.name).ok()?, item)));
+    topics.flat_map(|(topic, item)| {
+        let partitions = item.partitions.iter().map(|index| PartitionIndex(*index));
         partitions.map(move |partition| TopicPartition { topic: topic.clone(), partition })
     })
 }
@@ -169,9 +169,9 @@ fn results(
     topics: &[AddPartitionsToTxnTopic],
     code: impl Fn(&TopicPartition) -> ErrorCode,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    let topics = topics.iter().map(|one| {
-        let topic = TopicName::new(&one.name).ok();
-        let partitions = one.partitions.iter().map(|index| {
+    let topics = topics.iter().map(|item| {
+        let topic = TopicName::new(&item.name).ok();
+        let partitions = item.partitions.iter().map(|index| {
             let partition = PartitionIndex(*index);
             let code = match &topic {
                 Some(topic) => code(&TopicPartition { topic: topic.clone(), partition }),
@@ -182,7 +182,7 @@ fn results(
                 .with_partition_error_code(code.code())
         });
         AddPartitionsToTxnTopicResult::default()
-            .with_name(one.name.clone())
+            .with_name(item.name.clone())
             .with_results_by_partition(partitions.collect())
     });
     topics.collect()
@@ -208,12 +208,12 @@ fn handle_inter_broker(
         let partitions = named(&topics).collect();
         let missing =
             broker.coordinators.transactions.call(VerifyPartitions { id, producer, partitions });
-        let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
-            Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
+        let code = |item: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
+            Ok(missing) if missing.contains(item) => ErrorCode::InvalidTxnState,
             Ok(_) => ErrorCode::None,
             Err(error) => *error,
         };
-        missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
+        missing.map(move |missing| results(&topics, |item| code(item, &missing))).boxed()
     } else {
         // Refuse topics that are not in this broker's metadata yet: the coordinator would treat
         // them as deleted, and write no marker.
@@ -227,7 +227,7 @@ fn handle_inter_broker(
                 let code = |added: Result<(), _>| added.err().unwrap_or(ErrorCode::None);
                 added.map(code).map(move |code| results(&topics, |_| code)).boxed()
             }
-            Err(missing) => ready(results(&topics, |one| refused(&missing, one))).boxed(),
+            Err(missing) => ready(results(&topics, |item| refused(&missing, item))).boxed(),
         }
     };
     outcome.map(|results| {

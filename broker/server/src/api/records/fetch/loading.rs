@@ -72,11 +72,11 @@ impl FetchContext {
         for result in &mut attempt.results {
             let Ok(records) = &mut result.outcome else { continue };
             let Some(plan) = records.cold.take() else { continue };
-            let place = (&records.hosted, records.from);
+            let position = (&records.hosted, records.from);
             let accepted = match reads::load_cold(
                 &self.broker.partitions,
                 self.memory_pool.tenant(),
-                place,
+                position,
                 plan,
             )
             .await

@@ -9,14 +9,14 @@
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers
 //! from before Kafka 0.11 need a [`conversion`]. Records before the local start come from the
-//! [`history`].
+//! object store ([`remote`]).
 
 mod conversion;
 mod counting;
-mod history;
 mod loading;
 mod readable;
 mod reader;
+mod remote;
 mod request;
 mod response;
 mod results;
@@ -113,19 +113,19 @@ impl Api for FetchRequest {
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
         let records = &call.broker.records;
         let platform = &call.broker.node.platform;
-        let opened =
+        let session_state =
             match records.fetch_sessions.open(platform.clock.instant(), &memory_pool, session) {
-                Ok(opened) => opened,
+                Ok(session_state) => session_state,
                 Err(code) => return Stage::Ready(response::failed(code)),
             };
         // An incremental request is small, however many partitions it waits for.
-        call.peer.request_cost += opened.partitions() * WAITING_PARTITION_BYTES;
+        call.peer.request_cost += session_state.partitions() * WAITING_PARTITION_BYTES;
         if !is_consumer {
             call.peer.is_follower = true;
             call.peer.activity().inspect(|activity| activity.mark_follower());
         }
         let meter = if is_consumer { QuotaMeter::of(&call) } else { None };
-        let responder = Responder::new(version, opened);
+        let responder = Responder::new(version, session_state);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
         // Followers are always served, because their fetches are what restores a lease.
@@ -414,7 +414,7 @@ impl FetchContext {
                 }
                 _ => partition.fetch(fetch),
             };
-            self.with_history(topics, hosted?, &partition, wanted, fetched)
+            self.with_remote_offsets(topics, hosted?, &partition, wanted, fetched)
         });
         let Fetched {
             plan,

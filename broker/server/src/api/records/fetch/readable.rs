@@ -45,7 +45,9 @@ impl Readable {
 
     /// Returns whether the client has lost the permission for a topic since its request arrived.
     pub(super) fn is_revoked(&self, image: &Image, topic: &str) -> bool {
-        let may_read = |it: &Permissions| it.may_still_read(image, ResourceType::Topic, topic);
+        let may_read = |permissions: &Permissions| {
+            permissions.may_still_read(image, ResourceType::Topic, topic)
+        };
         !self.permissions.as_ref().is_none_or(may_read)
     }
 }

@@ -57,8 +57,8 @@ pub(super) fn rack_peers(
         return Vec::new();
     }
     let image = broker.image();
-    let is_near = |one: &&Arc<metadata::Broker>| {
-        one.rack.as_deref() == Some(request.rack_id.as_str()) && !one.fenced
+    let is_near = |candidate: &&Arc<metadata::Broker>| {
+        candidate.rack.as_deref() == Some(request.rack_id.as_str()) && !candidate.fenced
     };
     let rack_peers: Vec<NodeId> =
         image.brokers().iter().filter(is_near).map(|peer| peer.id).collect();

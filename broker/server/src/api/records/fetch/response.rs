@@ -33,22 +33,22 @@ pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uui
 #[derive(Debug)]
 pub(super) struct Responder {
     version: i16,
-    opened: SessionState,
+    session_state: SessionState,
     /// The number of the fetch in its session.
     fetch: u64,
 }
 
 impl Responder {
-    pub(super) fn new(version: i16, opened: SessionState) -> Self {
-        let fetch = match &opened {
+    pub(super) fn new(version: i16, session_state: SessionState) -> Self {
+        let fetch = match &session_state {
             SessionState::Sessionless(_) | SessionState::Created(..) => 0,
             SessionState::Continued(_, session) => session.lock().latest_fetch(),
         };
-        Self { version, opened, fetch }
+        Self { version, session_state, fetch }
     }
 
     pub(super) fn session(&self) -> Option<&Arc<Mutex<Session>>> {
-        match &self.opened {
+        match &self.session_state {
             SessionState::Sessionless(_) => None,
             SessionState::Created(_, session) | SessionState::Continued(_, session) => {
                 Some(session)
@@ -58,7 +58,7 @@ impl Responder {
 
     /// Returns the partitions of a fetch without a session, to change its next reads.
     pub(super) fn wanted_mut(&mut self) -> &mut [(Key, PartitionRequest)] {
-        match &mut self.opened {
+        match &mut self.session_state {
             SessionState::Sessionless(wanted) => wanted,
             SessionState::Created(..) | SessionState::Continued(..) => &mut [],
         }
@@ -67,7 +67,7 @@ impl Responder {
     /// Builds the response.
     pub(super) fn respond(&self, reader: Reader, attempt: Attempt) -> FetchResponse {
         let Attempt { results, pass, .. } = attempt;
-        let (session_id, incremental) = match &self.opened {
+        let (session_id, incremental) = match &self.session_state {
             SessionState::Sessionless(_) => (0, false),
             SessionState::Created(id, _) => (*id, false),
             SessionState::Continued(id, _) => (*id, true),

@@ -62,10 +62,10 @@ impl FetchContext {
         {
             let reader = self.limits.reader;
             let waker = signal.waker();
-            let place = hosted
+            let waiter = hosted
                 .lock_briefly()
                 .map(|mut partition| partition.park_reader(reader, offsets, waker));
-            match place {
+            match waiter {
                 Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
                 Ok(None) => break,
                 // The partition has gone offline in the meantime. The next pass reports the error

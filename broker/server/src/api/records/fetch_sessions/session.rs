@@ -169,7 +169,7 @@ impl Session {
         self.fetches += 1;
         let known = self.partitions.len();
         for (key, wanted) in request.wanted {
-            self.want(key, wanted);
+            self.add_or_update(key, wanted);
         }
         // A waiting fetch would miss the records of a slot that has no subscription yet.
         if self.partitions.len() > known || !request.forgotten.is_empty() {
@@ -183,11 +183,11 @@ impl Session {
             && self.reservation.try_resize(bytes(&self.partitions)))
     }
 
-    fn want(&mut self, key: Key, wanted: PartitionRequest) {
+    fn add_or_update(&mut self, key: Key, wanted: PartitionRequest) {
         let since = self.fetches;
-        let place = self.partitions.entry(key);
-        let slot = place.index();
-        let entry = place.or_insert_with(|| Entry::new(wanted, since));
+        let map_entry = self.partitions.entry(key);
+        let slot = map_entry.index();
+        let entry = map_entry.or_insert_with(|| Entry::new(wanted, since));
         // Resend the state in a new leader epoch, and after a truncation: a follower ignores the
         // responses to its earlier fetches.
         let has_truncated = wanted.start.is_some() && wanted.from < entry.wanted.from;
@@ -239,12 +239,12 @@ impl Session {
         self.parameters = Some(parameters);
         self.passes += 1;
         let first = self.first;
-        let place = |slot: &usize| slot.wrapping_sub(first);
+        let position = |slot: &usize| slot.wrapping_sub(first);
         let mut due = rotated(&self.due, first);
         let mut backlog = rotated(&self.backlog, first);
         loop {
-            let next_due = due.peek().map_or(usize::MAX, place);
-            let waiting = backlog.next_if(|slot| has_headroom && place(slot) <= next_due);
+            let next_due = due.peek().map_or(usize::MAX, position);
+            let waiting = backlog.next_if(|slot| has_headroom && position(slot) <= next_due);
             let Some(slot) = waiting.or_else(|| due.next()) else { break };
             let (key, entry) = self.partitions.get_index_mut(slot).expect("the slot is in use");
             entry.read_in = self.passes;

@@ -47,14 +47,14 @@ pub(super) fn has_gaps(batch: &RecordBatch) -> bool {
     (1..offsets.end - offsets.start).contains(&batch.header().record_count.into())
 }
 
-/// Describes the batches of a chunk. With `opened`, those that end after its offset get their
+/// Describes the batches of a chunk. With `decoding`, those that end after its offset get their
 /// records.
 pub(super) async fn describe(
     broker: &Broker,
     quota_owner: &QuotaOwner,
     share: &Arc<SharePartition>,
     chunk: &Chunk,
-    opened: Option<(i64, Arc<GroupSettings>)>,
+    decoding: Option<(i64, Arc<GroupSettings>)>,
 ) -> Result<Vec<Batch>, ErrorCode> {
     let plain = |batch: &RecordBatch| {
         let header = batch.header();
@@ -74,7 +74,7 @@ pub(super) async fn describe(
     };
     let described: Vec<_> = chunk.batches.iter().map(plain).collect();
     let Some((from, settings)) =
-        opened.filter(|(from, _)| described.last().is_some_and(|last| last.offsets.end > *from))
+        decoding.filter(|(from, _)| described.last().is_some_and(|last| last.offsets.end > *from))
     else {
         return Ok(described);
     };
@@ -99,16 +99,16 @@ fn add_records(
     header: Option<&[u8]>,
     facts: impl Fn(Preview<'_>) -> RecordMetadata,
 ) -> Result<Vec<Batch>, Offset> {
-    let mut opened = Vec::new();
+    let mut decoded = Vec::new();
     let mut left = RECORDS_MAX;
-    for (batch, mut it) in batches.iter().zip(described) {
+    for (batch, mut description) in batches.iter().zip(described) {
         if left == 0 {
             break;
         }
-        if it.is_delivered && it.offsets.end > from {
-            it.records_from = from;
-            let records = it.records.insert(Vec::new());
-            let end = &mut it.offsets.end;
+        if description.is_delivered && description.offsets.end > from {
+            description.records_from = from;
+            let records = description.records.insert(Vec::new());
+            let end = &mut description.offsets.end;
             let on_record = |record: Preview<'_>| match record.offset.get() {
                 offset if offset < from => {}
                 offset if records.len() == left => *end = offset.min(*end),
@@ -117,9 +117,9 @@ fn add_records(
             batch.preview(header, on_record).map_err(|_| batch.header().base_offset)?;
             left -= records.len();
         }
-        opened.push(it);
+        decoded.push(description);
     }
-    Ok(opened)
+    Ok(decoded)
 }
 
 fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordMetadata {
@@ -268,11 +268,11 @@ mod tests {
                 deliver_at: None,
                 key: None,
             };
-            let opened =
+            let decoded =
                 add_records(&batches, vec![plain], from, None, facts).expect("it is valid");
-            let records = opened[0].records.as_ref().expect("it is opened");
-            assert_eq!(opened[0].records_from, from);
-            (records[0].offset, records.len(), opened[0].offsets.end)
+            let records = decoded[0].records.as_ref().expect("it is opened");
+            assert_eq!(decoded[0].records_from, from);
+            (records[0].offset, records.len(), decoded[0].offsets.end)
         };
         let middle = RECORDS_MAX as i64;
         assert_eq!(part(0), (0, RECORDS_MAX, middle));

@@ -159,10 +159,10 @@ fn change_partitions(
         for index in
             topic.partitions.iter().map(|partition| PartitionIndex(partition.partition_index))
         {
-            let place = (TopicId(topic.topic_id), index);
-            let is_fetched = &mut partitions.entry(place).or_default().is_fetched;
+            let partition_key = (TopicId(topic.topic_id), index);
+            let is_fetched = &mut partitions.entry(partition_key).or_default().is_fetched;
             if !std::mem::replace(is_fetched, true) {
-                added.push(place);
+                added.push(partition_key);
             }
         }
     }
@@ -173,8 +173,9 @@ fn change_partitions(
                 .and_modify(|partition| partition.is_fetched = false);
         }
     }
-    partitions.retain(|_, it| {
-        it.is_fetched || it.attachment.as_ref().is_some_and(|attached| !attached.share.is_closed())
+    partitions.retain(|_, subscribed| {
+        subscribed.is_fetched
+            || subscribed.attachment.as_ref().is_some_and(|attached| !attached.share.is_closed())
     });
     let image = exchange.broker.image();
     let is_unknown = |(topic, index): &&PartitionKey| {
@@ -193,22 +194,26 @@ async fn respond(
     stored_by: Instant,
     activity: Option<Arc<Activity>>,
 ) -> ShareFetchResponse {
-    let empty = |place: &PartitionKey| {
+    let empty = |partition_key: &PartitionKey| {
         PartitionData::default()
-            .with_partition_index(place.1.get())
+            .with_partition_index(partition_key.1.get())
             .with_records(Some(Bytes::new()))
     };
-    let mut results = BTreeMap::from_iter(added.into_iter().map(|place| (place, empty(&place))));
+    let mut results = BTreeMap::from_iter(
+        added.into_iter().map(|partition_key| (partition_key, empty(&partition_key))),
+    );
     let confirmed_by = Instant::now() + exchange.broker.config().queues.write_timeout;
-    for (place, result) in exchange.await_stored(stored_by).await {
+    for (partition_key, result) in exchange.await_stored(stored_by).await {
         let (code, message) = code_and_message(result);
         results.insert(
-            place,
-            empty(&place).with_acknowledge_error_code(code).with_acknowledge_error_message(message),
+            partition_key,
+            empty(&partition_key)
+                .with_acknowledge_error_code(code)
+                .with_acknowledge_error_message(message),
         );
     }
-    for (place, delivery) in deliveries {
-        let result = results.entry(place).or_insert_with(|| empty(&place));
+    for (partition_key, delivery) in deliveries {
+        let result = results.entry(partition_key).or_insert_with(|| empty(&partition_key));
         match delivery {
             Ok(delivery) => {
                 match timeout_at(

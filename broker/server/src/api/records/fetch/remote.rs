@@ -43,7 +43,7 @@ impl FetchContext {
 
     /// Corrects the result of a follower for a consumer. Its own log starts at the local start, but
     /// the leader may have more.
-    pub(super) fn with_history(
+    pub(super) fn with_remote_offsets(
         &self,
         topics: &Topics,
         hosted: &HostedPartition,
@@ -60,10 +60,10 @@ impl FetchContext {
         let is_tiered =
             topics.by_id(hosted.topic_id).is_some_and(|topic| topic.config().remote_storage_enable);
         let start = remote.map(|log| log.start);
-        let is_in_history = wanted.from < partition.log().start_offset()
+        let is_remote_only = wanted.from < partition.log().start_offset()
             && start.map_or(is_tiered, |start| start <= wanted.from);
         match (&mut fetched, start) {
-            (Err(code @ ErrorCode::OffsetOutOfRange), _) if is_in_history => {
+            (Err(code @ ErrorCode::OffsetOutOfRange), _) if is_remote_only => {
                 *code = ErrorCode::NotLeaderOrFollower;
             }
             (Ok(Fetched { offsets, .. }), Some(start)) => offsets.start = offsets.start.min(start),
