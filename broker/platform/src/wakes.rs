@@ -40,13 +40,19 @@ struct Placeholder {
 /// serves a series of calls, until [`record_wake`] is called.
 pub fn vacate_lifo_slot() {
     let parent = task::try_id();
-    let known =
-        PLACEHOLDER.take().filter(|known| known.parent == parent && !known.task.is_finished());
-    PLACEHOLDER.set(known.or_else(|| {
-        let runtime = Handle::try_current().ok()?;
-        let has_slots = runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
-        has_slots.then(|| Placeholder { task: runtime.spawn(async {}), parent })
-    }));
+    if let Some(placeholder) = PLACEHOLDER.take()
+        && placeholder.parent == parent
+        && !placeholder.task.is_finished()
+    {
+        PLACEHOLDER.set(Some(placeholder));
+        return;
+    }
+    // Only the multi-threaded runtime has LIFO slots.
+    if let Ok(runtime) = Handle::try_current()
+        && runtime.runtime_flavor() == RuntimeFlavor::MultiThread
+    {
+        PLACEHOLDER.set(Some(Placeholder { task: runtime.spawn(async {}), parent }));
+    }
 }
 
 /// Records that this thread wakes a task, which displaces the placeholder from the LIFO slot.

@@ -3,8 +3,8 @@
 //!
 //! A search by timestamp may read a segment that is not in memory, so it waits in
 //! `RecordResources::searches`. The earliest and latest offsets are returned at once. Partitions
-//! with a history in the object store are searched first, many at a time, until the timeout of the
-//! request or `remote.list.offsets.request.timeout.ms` (KIP-1075).
+//! with records only in the object store are searched first, many at a time, until the timeout of
+//! the request or `remote.list.offsets.request.timeout.ms` (KIP-1075).
 //!
 //! Version 0 works differently: it returns a list of possible start offsets that precede the
 //! timestamp, newest first. The candidates are the log end offset and the base offsets of the
@@ -34,10 +34,10 @@ use crate::api::prelude::*;
 use crate::logs::hosted::Key;
 use crate::logs::searches::Search;
 
-/// The number of histories that one request searches at a time.
+/// The number of remote logs that one request searches at a time.
 const SEARCHES_MAX: usize = 32;
 
-/// The results of the searches in partitions with a history.
+/// The results of the searches in remote logs.
 type RemoteResults = BTreeMap<Key, Result<Option<FoundTimestamp>, ErrorCode>>;
 
 impl Api for ListOffsetsRequest {
@@ -85,7 +85,7 @@ fn is_search(wanted: &ListOffsetsPartition) -> bool {
     wanted.timestamp >= 0 || wanted.timestamp == MAX_TIMESTAMP
 }
 
-/// Searches the requested partitions that have a history.
+/// Searches the requested partitions that have records only in the object store.
 async fn search_remote_logs(
     broker: &Broker,
     quota_owner: &QuotaOwner,
@@ -209,7 +209,7 @@ fn listed(
     let found = match searched.get(&hosted.key()).copied() {
         Some(found) => Ok(found?),
         // The first local segment was deleted after the remote searches.
-        None if has_remote_only_records => return Err(ErrorCode::OffsetNotAvailable),
+        None if has_history => return Err(ErrorCode::OffsetNotAvailable),
         None => search.run(),
     };
     match found {

@@ -69,12 +69,16 @@ impl Api for WriteTxnMarkersRequest {
         let topics = request.markers.iter().flat_map(|marker| &marker.topics);
         let mut pending =
             PendingAcks::with_capacity(topics.map(|topic| topic.partition_indexes.len()).sum());
+        // `PendingAcks` reports its results in the form of a produce response.
         let mut written = ProduceResponse::default();
         for marker in &request.markers {
             for topic in &marker.topics {
-                let position = written.responses.len();
-                let partitions = topic.partition_indexes.iter().enumerate().map(|(at, index)| {
+                let topic_position = written.responses.len();
+                let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
+                for (partition_position, index) in topic.partition_indexes.iter().enumerate() {
                     let index = PartitionIndex(*index);
+                    let position = (topic_position, partition_position);
+                    let mut result = PartitionProduceResponse::default().with_index(index.get());
                     if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
                         // The group coordinator must learn the outcome, and writes the marker
                         // itself.
@@ -83,20 +87,15 @@ impl Api for WriteTxnMarkersRequest {
                             marker: end(marker),
                             bumps_epoch: marker.transaction_version >= 2,
                         };
-                        staged.push((
-                            (position, at),
-                            broker.coordinators.groups.end_staged(index, ended),
-                        ));
-                        return PartitionProduceResponse::default().with_index(index.get());
+                        staged
+                            .push((position, broker.coordinators.groups.end_staged(index, ended)));
+                    } else if let Err(code) =
+                        append(&broker, marker, topic, index, &mut pending, position)
+                    {
+                        result.error_code = code.code();
                     }
-                    let outcome =
-                        append(&broker, marker, topic, index, &mut pending, (position, at));
-                    let code = outcome.err().unwrap_or(ErrorCode::None);
-                    PartitionProduceResponse::default()
-                        .with_index(index.get())
-                        .with_error_code(code.code())
-                });
-                let partitions = partitions.collect();
+                    partitions.push(result);
+                }
                 let result = TopicProduceResponse::default().with_name(topic.name.clone());
                 written.responses.push(result.with_partition_responses(partitions));
             }
@@ -104,8 +103,8 @@ impl Api for WriteTxnMarkersRequest {
         let since = Instant::now();
         Stage::waiting(async move {
             let mut written = pending.await_all(&broker, written, since, WAIT_MAX).await;
-            for ((topic, at), outcome) in staged {
-                let result = &mut written.responses[topic].partition_responses[at];
+            for ((topic, partition), outcome) in staged {
+                let result = &mut written.responses[topic].partition_responses[partition];
                 result.error_code = outcome.await.code();
             }
             to_response(&request.markers, written)
@@ -120,6 +119,7 @@ fn end(marker: &WritableTxnMarker) -> EndTransactionMarker {
     }
 }
 
+/// Appends a marker to one partition, and adds it to `pending` unless it is acknowledged at once.
 fn append(
     broker: &Broker,
     marker: &WritableTxnMarker,
