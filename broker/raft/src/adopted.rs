@@ -72,7 +72,8 @@ impl Adopted {
         Self { end: LogEnd { epoch: LeaderEpoch(1), offset: Offset(1) }, voters: Vec::new(), image }
     }
 
-    /// Returns whether it comes from a backup. The metadata of Kafka has no chains of backups.
+    /// Returns whether it comes from a backup. The metadata of Kafka has no incremental series of
+    /// backups.
     pub fn is_restored(&self) -> bool {
         self.image.remote().last_generation().is_some()
     }

@@ -1,5 +1,5 @@
-//! The parts of a controller: Raft, and everything else that the [loop](super::controller_loop)
-//! needs.
+//! The components of a controller: Raft, and everything else that the
+//! [loop](super::controller_loop) needs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

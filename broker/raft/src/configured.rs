@@ -8,7 +8,7 @@ use protocol::ids::NodeId;
 
 use super::message::{NodeInfo, QuorumRole};
 
-/// The delay between two rounds of requests to the controllers.
+/// The delay between two attempts to reach the controllers.
 pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// A controller in the configuration.

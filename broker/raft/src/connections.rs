@@ -33,7 +33,7 @@ pub const RAFT_API: i16 = i16::from_be_bytes(*b"SW");
 const VERSION: i16 = 0;
 
 /// The time without a response after which a connection is replaced. Heartbeats that still arrive
-/// through it put off the fencing of a broker that gets no answers.
+/// through it delay the fencing of a broker that gets no answers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout for connecting to a machine.
@@ -56,7 +56,8 @@ struct OpenConnection {
     connection: Connection,
     /// The time of its last response, or of its opening.
     answered_at: Instant,
-    /// The time since which a message has waited in vain. Reset whenever a response arrives.
+    /// The time since which a message has been waiting for a response. Reset whenever a response
+    /// arrives.
     unanswered_since: Option<Instant>,
 }
 
@@ -122,7 +123,7 @@ impl ControllerConnections {
 }
 
 /// A message that awaits its response. Dropping it before the response arrives marks the connection
-/// as silent.
+/// as unresponsive.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),

@@ -1,5 +1,5 @@
-//! Contact: an active controller that most voters cannot reach resigns, instead of fencing their
-//! brokers.
+//! Check Quorum: an active controller that most voters cannot reach resigns, instead of fencing
+//! their brokers.
 //!
 //! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work.
 //! Heartbeats come in, however, and the sessions would expire. Each other voter therefore calls the
@@ -47,7 +47,7 @@ struct Times {
 }
 
 impl Contact {
-    /// Notes the arrival of a message. `voter` is its sender, if that is a voter.
+    /// Records the arrival of a message. `voter` is its sender, if that is a voter.
     pub(crate) fn record(&self, voter: Option<NodeId>, message: &Message) {
         let mut times = self.0.lock();
         if let Some(voter) = voter {
@@ -58,7 +58,7 @@ impl Contact {
         }
     }
 
-    /// Notes that Raft has accepted a leader's message, which arrived at this time. A deposed
+    /// Records that Raft has accepted a leader's message, which arrived at this time. A deposed
     /// leader must not count.
     pub(crate) fn record_leader(&self, arrived: Instant) {
         let mut times = self.0.lock();
@@ -103,8 +103,8 @@ impl Contact {
         is_due && !self.has_majority(quorum, time)
     }
 
-    /// Returns whether most voters, or all of several brokers, have fallen silent. If those brokers
-    /// are dead, the successor never hears them, and fences them.
+    /// Returns whether most voters, or all of several brokers, have stopped calling this leader. If
+    /// those brokers are dead, the successor gets no heartbeats from them either, and fences them.
     fn is_lost(&self, quorum: &QuorumInfo, brokers: usize, session: Duration) -> bool {
         let heartbeat = self.0.lock().heartbeat;
         self.lacks_majority_for(quorum, session / 3)
@@ -142,7 +142,7 @@ impl Contact {
                 if let Some(successor) = self.successor(&quorum) {
                     transfer_leadership(&raft, successor.directory_id).await;
                 }
-                // It may never hear of its successor, so it must not confirm heartbeats again as a
+                // It may never learn of its successor, so it must not confirm heartbeats again as a
                 // new leader would.
                 self.0.lock().heartbeat = None;
                 pause = session / 3;
@@ -170,12 +170,12 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_follower_rests_after_a_message_of_the_leader_but_not_until_an_election_is_due() {
+    async fn a_follower_pauses_its_ticks_after_a_message_but_resumes_before_an_election_is_due() {
         let contact = Contact::default();
         let arrived = Instant::now();
         assert_eq!(contact.tick_pause(), None);
         contact.record_leader(arrived);
-        sleep(contact.tick_pause().expect("it rests")).await;
+        sleep(contact.tick_pause().expect("the ticks are paused")).await;
         assert_eq!(contact.tick_pause(), None);
         assert!(arrived.elapsed() < Duration::from_millis(ELECTION_MS.0));
     }

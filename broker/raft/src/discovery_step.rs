@@ -15,7 +15,7 @@ use super::configured::{ConfiguredController, JoinOptions, address};
 use super::message::NodeInfo;
 use super::types::Member;
 
-/// The next step after a round of introductions.
+/// The next step after the controllers were asked for their introductions.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DiscoveryStep {
     /// All have answered, and none has a log: this node creates the cluster, with these voters.

@@ -169,8 +169,8 @@ impl RaftHost {
         self.latest.load_full()
     }
 
-    /// Like [`Self::image`], but leaves alone the reference count that all threads share. For a
-    /// brief look in a frequent request.
+    /// Like [`Self::image`], but does not change the reference count that all threads share. For
+    /// short reads in frequent requests.
     pub fn peek_image(&self) -> Guard<Arc<Image>> {
         self.latest.load()
     }

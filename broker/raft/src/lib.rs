@@ -1,7 +1,7 @@
 //! Raft: makes the controller's decisions durable, and delivers them to every broker in the same
 //! order.
 //!
-//! No other module uses openraft. The rest of the broker uses [`RaftHost`] to submit requests to
+//! No other crate uses openraft. The rest of the broker uses [`RaftHost`] to submit requests to
 //! the controller, and to read or watch the image.
 //!
 //! ```text

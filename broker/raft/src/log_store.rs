@@ -53,12 +53,13 @@ impl LogStore {
     pub(crate) fn purgeable(&self, last: u64, kept_bytes: usize) -> Option<u64> {
         let contents = self.contents.lock();
         let mut kept = 0;
-        let mut in_snapshot = contents.entries.range(..=last).rev();
-        let first_over = in_snapshot.find(|(_, entry)| {
+        for (index, entry) in contents.entries.range(..=last).rev() {
             kept += bytes(entry);
-            kept > kept_bytes
-        });
-        first_over.map(|(index, _)| *index)
+            if kept > kept_bytes {
+                return Some(*index);
+            }
+        }
+        None
     }
 
     fn add(&self, record: JournalRecord) {
@@ -85,16 +86,18 @@ impl RaftLogReader<Types> for LogStore {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let contents = self.contents.lock();
-        let mut taken = 0;
-        let fits = |(_, entry): &(&u64, &Entry)| {
-            let first = taken == 0;
-            // An entry without records counts as one byte, so that `taken` is zero only for the
-            // first entry.
-            taken += bytes(entry).max(1);
-            first || taken <= MESSAGE_BYTES
-        };
-        let entries = contents.entries.range(start..end).take_while(fits);
-        Ok(entries.map(|(_, entry)| entry.clone()).collect())
+        let mut entries = Vec::new();
+        let mut total_bytes = 0;
+        for (_, entry) in contents.entries.range(start..end) {
+            // An entry without records counts as one byte, which also limits the number of entries.
+            total_bytes += bytes(entry).max(1);
+            // The first entry is sent whatever its size, or replication could not continue.
+            if total_bytes > MESSAGE_BYTES && !entries.is_empty() {
+                break;
+            }
+            entries.push(entry.clone());
+        }
+        Ok(entries)
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
@@ -117,11 +120,13 @@ impl RaftLogStorage<Types> for LogStore {
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let record = JournalRecord::Vote(*vote);
         self.add(record.clone());
-        let late = |_| {
-            let why = format!("the disk did not store a vote within {VOTE_WAIT_MAX:?}");
-            Err(io::Error::new(io::ErrorKind::TimedOut, why))
-        };
-        timeout(VOTE_WAIT_MAX, self.writer.write_durably(vec![record])).await.unwrap_or_else(late)
+        match timeout(VOTE_WAIT_MAX, self.writer.write_durably(vec![record])).await {
+            Ok(written) => written,
+            Err(_) => {
+                let why = format!("the disk did not store a vote within {VOTE_WAIT_MAX:?}");
+                Err(io::Error::new(io::ErrorKind::TimedOut, why))
+            }
+        }
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> io::Result<()>

@@ -4,8 +4,8 @@
 //! a new member, because it has lost the votes and acknowledgements of its old identity. It
 //! replaces the old member in a single change, which a majority must accept.
 //!
-//! Raft allows one change at a time, so requests take [turns](MembershipPermit). A request gives up
-//! its turn while its node copies the log.
+//! Raft allows one change at a time, so each request needs a [permit](MembershipPermit). A request
+//! releases its permit while its node copies the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -67,7 +67,8 @@ type Candidates = BTreeMap<DirectoryId, Instant>;
 /// The exclusive right to change the membership.
 struct MembershipPermit<'a> {
     candidates: MutexGuard<'a, Candidates>,
-    /// The membership at the start of the turn. It is committed, and has a single set of voters.
+    /// The membership when the permit was acquired. It is committed, and has a single set of
+    /// voters.
     membership: Membership,
 }
 

@@ -1,7 +1,7 @@
 //! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is lost for
 //! good.
 //!
-//! Raft needs a majority to change its voters, so the change is written straight to the journal, as
+//! Raft needs a majority to change its voters, so the change is written directly to the journal, as
 //! an entry of a new term. This gives up Raft's guarantee: entries that only the lost voters had
 //! are gone. `docs/decisions/quorum-recovery.md` has the reasons.
 //!
@@ -43,9 +43,11 @@ impl StoppedLog {
     pub fn force_single_voter(mut self, me: DirectoryId) -> io::Result<()> {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
+        // The stale disk check refuses the old disks of the other members from now on.
         for id in members.keys().filter(|id| **id != me) {
             self.log.known.record(*id, DurableState::abandoned(me));
         }
+        // The others stay members, but no longer vote.
         let membership = Membership::new(vec![BTreeSet::from([me])], members)
             .map_err(|error| io::Error::other(error.to_string()))?;
         let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);
@@ -59,6 +61,7 @@ impl StoppedLog {
             entry(self.last.index + 1, Payload::Normal(skip_used_ids(&self.replay()?))),
             entry(self.last.index + 2, Payload::Membership(membership)),
         ];
+        // The refusal of the old disks must be durable before this node can lead without them.
         write_file(
             &self.disk,
             &self.dir.join(CONFIRMED_FILE),
@@ -74,16 +77,16 @@ impl StoppedLog {
 /// assigned.
 fn skip_used_ids(image: &Image) -> Batch {
     let next = image.producer_ids().unused_id();
-    let mut skips = vec![Record::from(ProducerIdsRecord { next })];
+    let mut changes = vec![Record::from(ProducerIdsRecord { next })];
     for topic in image.topics().iter() {
         for (index, partition) in topic.numbered() {
             let epoch = partition.unused_epoch();
             let leader = Some(LeaderChange { leader: partition.leader, epoch });
             let change = partition.next_change(topic.id, index);
-            skips.push(PartitionChangeRecord { leader, ..change }.into());
+            changes.push(PartitionChangeRecord { leader, ..change }.into());
         }
     }
     let mut records = Vec::new();
-    framing::encode(&skips, MetadataVersion::FIRST, &mut records);
+    framing::encode(&changes, MetadataVersion::FIRST, &mut records);
     Batch { records: records.into() }
 }

@@ -48,8 +48,9 @@ impl Recovered {
         let saved = found.saved.as_ref();
         check_consistent(contents, saved, &dir)?;
         check_owner(contents, saved, options, &dir)?;
-        let known = deps.controller.features.as_slice();
-        saved.map_or(Ok(()), |saved| saved.image.features().check_known(known))?;
+        if let Some(saved) = saved {
+            saved.image.features().check_known(&deps.controller.features)?;
+        }
         Ok(found)
     }
 
@@ -68,6 +69,7 @@ impl Recovered {
         dir: &Path,
         options: JournalOptions,
     ) -> Result<Self, StartError> {
+        // Opening the journal would create an empty one, in which this node has never voted.
         if snapshot::is_in(&disk, dir) && !journal::is_in(&disk, dir) {
             return Err(missing_file(dir, "has a snapshot but no journal"));
         }
@@ -88,7 +90,9 @@ pub(crate) fn check_consistent(
 ) -> Result<(), StartError> {
     let applied = saved.and_then(|saved| saved.last_applied);
     let covered = applied.map(|last| last.index);
-    if let Some(purged) = contents.purged.filter(|purged| covered < Some(purged.index)) {
+    if let Some(purged) = contents.purged
+        && covered < Some(purged.index)
+    {
         let what =
             format!("starts after entry {}, and no snapshot covers earlier ones", purged.index);
         return Err(missing_file(dir, &what));

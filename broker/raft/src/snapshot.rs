@@ -156,8 +156,8 @@ pub(crate) struct Snapshots {
     saved: SavedPosition,
     /// The size of the snapshot that was read or written last.
     bytes: Arc<AtomicU64>,
-    /// Locked while a snapshot is written or opened. False once the directory may be in use by
-    /// another host.
+    /// Locked while a snapshot is written or opened. False after [`Snapshots::close`], when another
+    /// `RaftHost` may be using the directory.
     open: Arc<Mutex<bool>>,
 }
 
@@ -202,6 +202,7 @@ impl Snapshots {
             let path = dir.join(name);
             snapshots.disk.remove_file(&path).map_err(|source| snapshots.error(&path, source))?;
         }
+        // The names are sorted, and begin with the index.
         let Some(newest) = names.iter().rfind(|name| name.ends_with(SUFFIX)) else {
             return Ok((snapshots, None));
         };
@@ -241,7 +242,7 @@ impl Snapshots {
     }
 
     /// Returns the placeholder that openraft gets if there is no snapshot.
-    pub(crate) fn nothing() -> Snapshot {
+    pub(crate) fn placeholder() -> Snapshot {
         let read = || Err(io::Error::new(io::ErrorKind::NotFound, "there is no snapshot yet"));
         Snapshot { meta: SnapshotMeta::default(), snapshot: SnapshotBytes(Box::new(read)) }
     }
@@ -265,15 +266,21 @@ impl Snapshots {
         }
         self.disk.rename(&unfinished, &path)?;
         self.disk.sync_dir(&self.dir)?;
-        // Never replace a newer snapshot with an older one: the log may have been purged up to it.
-        let names = self.names()?;
-        let snapshots = || names.iter().filter(|other| other.ends_with(SUFFIX));
-        if snapshots().all(|other| *other <= name) {
+        // The names begin with the index, so they sort by age.
+        let mut snapshots = self.names()?;
+        snapshots.retain(|other| other.ends_with(SUFFIX));
+        // A snapshot from the leader may have been installed while this one was being built. It
+        // must remain the current one, because the log may have been purged up to it.
+        let is_newest = snapshots.iter().all(|other| *other <= name);
+        if is_newest {
             *self.saved.lock() = Some(meta);
             self.bytes.store(bytes.len() as u64, Ordering::Relaxed);
         }
-        for older in snapshots().filter(|other| **other < name) {
-            self.disk.remove_file(&self.dir.join(older))?;
+        // The new snapshot is durable, so the older ones are no longer needed.
+        for other in &snapshots {
+            if *other < name {
+                self.disk.remove_file(&self.dir.join(other))?;
+            }
         }
         Ok(())
     }

@@ -28,7 +28,7 @@ use super::writer::{CONFIRMED_FILE, Writer};
 /// The timeout for another controller's response.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// The delay before silent controllers are asked again. Shorter than an election.
+/// The delay before unresponsive controllers are asked again. Shorter than an election.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Checks at startup that this member's disk holds all the state that it has confirmed.
@@ -60,7 +60,7 @@ impl StaleDiskCheck {
         Self {
             node: options.node_id,
             directory: (options.directory_id, options.log_dir.clone()),
-            is_adopted: options.adopted.as_ref().is_some_and(|it| !it.is_restored()),
+            is_adopted: options.adopted.as_ref().is_some_and(|adopted| !adopted.is_restored()),
             writer,
             next,
             controllers,
@@ -76,8 +76,8 @@ impl StaleDiskCheck {
         self.call_all(self.controllers.clone()).await
     }
 
-    /// Asks the silent controllers until they respond. This is needed after a power failure, when
-    /// all members start at the same time.
+    /// Asks the unresponsive controllers until they respond. This is needed after a power failure,
+    /// when all members start at the same time.
     ///
     /// # Errors
     /// As for [`StaleDiskCheck::run`].
@@ -139,11 +139,11 @@ impl StaleDiskCheck {
                  the others too. See \"Troubleshooting\" in docs/migrating/adoption.md"
             ));
         }
-        let here = described(on_disk);
-        let there = described(confirmed);
+        let local_state = described(on_disk);
+        let confirmed_state = described(confirmed);
         let dir = self.directory.1.display();
         Err(format!(
-            "this disk is out of date: the metadata log in {dir} has {here}, but node {by} remembers {there}. The disk was probably \
+            "this disk is out of date: the metadata log in {dir} has {local_state}, but node {by} remembers {confirmed_state}. The disk was probably \
              restored from a copy, so its partitions lack acknowledged records too. Start this node with an empty disk: it copies \
              everything from the others. If all nodes were restored from copies, delete {METADATA_DIR_NAME}/{CONFIRMED_FILE} on each node instead"
         ))

@@ -105,7 +105,8 @@ impl RaftHost {
                 }
                 // Not enough controllers are running yet. The request is idempotent, so retry it.
                 Err(error) => {
-                    if !std::mem::replace(&mut is_logged, true) {
+                    if !is_logged {
+                        is_logged = true;
                         tracing::warn!(%error, "no active controller yet; waiting for the other controllers");
                     }
                     continue;

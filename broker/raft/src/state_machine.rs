@@ -144,7 +144,9 @@ impl RaftStateMachine<Types> for StateMachine {
             let mut applied = AppliedState::clone(&current);
             for (entry, responder) in entries {
                 self.apply_one(&mut applied, entry).map_err(io::Error::other)?;
-                waiting.extend(responder);
+                if let Some(responder) = responder {
+                    waiting.push(responder);
+                }
             }
             // A node that does not support the cluster's features must stop.
             let features = applied.image.features();
@@ -170,6 +172,7 @@ impl RaftStateMachine<Types> for StateMachine {
         _: &SnapshotMeta,
         snapshot: SnapshotBytes,
     ) -> io::Result<()> {
+        // An empty write completes when all earlier ones are durable.
         self.writer.write_durably(Vec::new()).await?;
         let snapshots = self.snapshots.clone();
         let known = Arc::clone(&self.known);
@@ -200,17 +203,17 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
     /// nothing.
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let state = self.applied.lock().clone();
-        let bytes_then = self.unsaved_bytes();
+        let covered_bytes = self.unsaved_bytes();
         let snapshots = self.snapshots.clone();
         let build = move || (snapshots.save(&state), snapshots.newest());
         let (saved, newest) = self.workers.run(build).await?;
         match saved {
-            Ok(()) => drop(self.unsaved.fetch_sub(bytes_then, Ordering::Relaxed)),
+            Ok(()) => drop(self.unsaved.fetch_sub(covered_bytes, Ordering::Relaxed)),
             Err(error) => {
                 tracing::warn!(%error, "cannot write a metadata snapshot; the log keeps growing");
             }
         }
-        Ok(newest?.unwrap_or_else(Snapshots::nothing))
+        Ok(newest?.unwrap_or_else(Snapshots::placeholder))
     }
 }
 

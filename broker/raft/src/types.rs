@@ -90,7 +90,7 @@ pub(crate) struct DurableState {
 }
 
 impl DurableState {
-    /// Returns a state that no disk can reach, for a member that `by` has given up in a
+    /// Returns a state that no disk can reach, for a member that `by` has excluded in a
     /// [recovery](super::quorum_recovery).
     pub(crate) fn abandoned(by: DirectoryId) -> Self {
         Self { term: u64::MAX, leader: by, entries: 0 }

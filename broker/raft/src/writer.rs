@@ -1,8 +1,8 @@
 //! The writer: the only task that writes the journal.
 //!
-//! All waiting requests are written together and synced once, in order: openraft requires that
-//! votes and entries are never reordered. [`Workers`] do the blocking disk access, so a slow disk
-//! delays only this task.
+//! All waiting requests are written together and synced once (group commit), in order: openraft
+//! requires that votes and entries are never reordered. [`Workers`] do the blocking disk access, so
+//! a slow disk delays only this task.
 
 use std::io;
 use std::sync::Arc;
@@ -83,7 +83,7 @@ impl Writer {
         if let Err(mpsc::error::SendError(Task::Write(_, done))) =
             self.tasks.send(Task::Write(records, done))
         {
-            done.tell(&Err(io::Error::other("the writer of the metadata log has stopped")));
+            done.notify(&Err(io::Error::other("the writer of the metadata log has stopped")));
         }
     }
 
@@ -135,15 +135,20 @@ impl Writer {
     }
 }
 
-/// The requests that arrived while the previous round was being written.
+/// The requests that arrived while the previous batch was being written.
 #[derive(Default)]
 struct WriteBatch {
     records: Vec<JournalRecord>,
+    /// The newest content for [`CONFIRMED_FILE`].
     confirmed: Option<String>,
+    /// The number of bytes to preallocate.
     reserve: u64,
     probes_disk: bool,
+    /// The recipients of the write's result.
     written: Vec<Done>,
+    /// The tasks that wait for a preallocation or a probe.
     reserved: Vec<oneshot::Sender<()>>,
+    /// The tasks that wait for the writer's end.
     closed: Vec<oneshot::Sender<()>>,
 }
 
@@ -152,20 +157,24 @@ impl WriterTask {
     pub(crate) async fn run(self) {
         let Self { mut journal, mut tasks, free_bytes, synced, workers } = self;
         while let Some(first) = tasks.recv().await {
-            let mut round = WriteBatch::default();
-            round.add(first);
+            let mut batch = WriteBatch::default();
+            batch.add(first);
             while let Ok(next) = tasks.try_recv() {
-                round.add(next);
+                batch.add(next);
             }
-            let closed = std::mem::take(&mut round.closed);
-            let Some(left) = round.write(journal, &free_bytes, &synced, &workers).await else {
+            let closed = std::mem::take(&mut batch.closed);
+            // The journal moves to a worker thread and back.
+            let Some(returned) = batch.write(journal, &free_bytes, &synced, &workers).await else {
                 return;
             };
-            journal = left;
+            journal = returned;
             if !closed.is_empty() {
                 // Close the file before the directory is opened again.
                 drop(journal);
-                return closed.into_iter().for_each(tell);
+                for waiting in closed {
+                    notify(waiting);
+                }
+                return;
             }
         }
     }
@@ -201,14 +210,14 @@ impl WriteBatch {
         workers: &Workers,
     ) -> Option<Journal> {
         let Self { records, confirmed, reserve, probes_disk, written, reserved, .. } = self;
-        let purges = records.iter().any(|record| matches!(record, JournalRecord::Purge(_)));
+        let has_purge = records.iter().any(|record| matches!(record, JournalRecord::Purge(_)));
         let work = move || (write(&mut journal, &records, reserve, probes_disk), Some(journal));
         let (outcome, journal) =
             workers.run(work).await.unwrap_or_else(|panicked| (Err(panicked.into()), None));
         if let Err(error) = &outcome {
             tracing::error!(%error, "cannot write the metadata log; it accepts no more writes");
         }
-        for journal in journal.iter() {
+        if let Some(journal) = &journal {
             free_bytes.store(journal.free_bytes(), Ordering::Relaxed);
         }
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
@@ -217,13 +226,15 @@ impl WriteBatch {
             *synced.lock() = journal.state();
         }
         for done in written {
-            done.tell(&outcome);
+            done.notify(&outcome);
         }
-        reserved.into_iter().for_each(tell);
+        for waiting in reserved {
+            notify(waiting);
+        }
         match (outcome, journal) {
             // The cleanup runs after the replies, because no request waits for it.
-            (Ok(()), Some(journal)) if purges || confirmed.is_some() => {
-                workers.run(move || tidy(journal, purges, confirmed)).await.ok()
+            (Ok(()), Some(journal)) if has_purge || confirmed.is_some() => {
+                workers.run(move || clean_up(journal, has_purge, confirmed)).await.ok()
             }
             (_, journal) => journal,
         }
@@ -250,13 +261,13 @@ fn write(
 }
 
 /// Sends a signal. A receiver that has given up is ignored.
-fn tell(waiting: oneshot::Sender<()>) {
+fn notify(waiting: oneshot::Sender<()>) {
     let _ = waiting.send(());
 }
 
 /// Removes purged segments, and writes the confirmed states of the members.
-fn tidy(mut journal: Journal, purges: bool, confirmed: Option<String>) -> Journal {
-    if purges && let Err(error) = journal.remove_purged() {
+fn clean_up(mut journal: Journal, has_purge: bool, confirmed: Option<String>) -> Journal {
+    if has_purge && let Err(error) = journal.remove_purged() {
         tracing::warn!(%error, "cannot remove an obsolete part of the metadata log");
     }
     if let Some(text) = confirmed
@@ -268,7 +279,7 @@ fn tidy(mut journal: Journal, purges: bool, confirmed: Option<String>) -> Journa
 }
 
 impl Done {
-    fn tell(self, outcome: &io::Result<()>) {
+    fn notify(self, outcome: &io::Result<()>) {
         let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
         let outcome = outcome.as_ref().copied().map_err(copy);
         match self {

@@ -64,8 +64,8 @@ impl<'a> Frame<'a> {
         let version = u8::take(&mut input).ok()?;
         let body = input.bytes(length).ok()?;
         let checked = bytes.get(UNCHECKED_LEN..HEADER_LEN + length)?;
-        let whole = crc32fast::hash(checked) == crc;
-        whole.then_some(Self { sequence, synced, kind, version, body })
+        let is_intact = crc32fast::hash(checked) == crc;
+        is_intact.then_some(Self { sequence, synced, kind, version, body })
     }
 
     /// Returns the format version of these bytes, if it is newer than this release supports.

@@ -1,14 +1,16 @@
 //! The journal: Raft's entries and votes on disk.
 //!
 //! An append-only sequence of [`JournalRecord`]s in one directory, divided into segments.
-//! Everything that Raft must not forget is a record, including votes and truncations: one file is
+//! All of Raft's persistent state is in records, including votes and truncations: one file is
 //! written and synced, in one order, and nothing is changed in place.
 //! (`docs/decisions/raft-journal.md` explains why it is not a partition's log.)
 //!
 //! ```text
 //! __cluster_metadata-0/00000000000000000000.journal    head, vote, entry, entry, …
-//! __cluster_metadata-0/00000000000000004711.journal    head, entry, truncate, entry, …   (named by its first frame's number)
+//! __cluster_metadata-0/00000000000000004711.journal    head, entry, truncate, entry, …
 //! ```
+//!
+//! Each record is stored in a numbered *frame*. A segment is named after its first frame's number.
 //!
 //! # Invariants
 //!
@@ -94,8 +96,11 @@ impl Contents {
         match record {
             JournalRecord::Head { last, vote, .. } => {
                 self.vote = vote;
-                // Without an earlier segment, the entries before this segment have been purged.
-                self.purged = self.purged.or(last.filter(|_| self.entries.is_empty()));
+                // If no entry precedes this record, the segments with the earlier entries were
+                // removed, which happens only after a purge.
+                if self.purged.is_none() && self.entries.is_empty() {
+                    self.purged = last;
+                }
             }
             // The entry was later replaced or purged; otherwise the previous segment would still
             // exist.
@@ -106,7 +111,8 @@ impl Contents {
             JournalRecord::Entry(_) => return false,
             JournalRecord::Vote(vote) => self.vote = Some(vote),
             JournalRecord::Truncate { last } => {
-                self.entries.split_off(&last.map_or(0, |last| last.index + 1));
+                let first_removed = last.map_or(0, |last| last.index + 1);
+                self.entries.split_off(&first_removed);
             }
             JournalRecord::Purge(log_id) => self.purge(log_id),
         }
@@ -114,7 +120,7 @@ impl Contents {
     }
 
     fn purge(&mut self, upto: LogId) {
-        self.purged = further(self.purged, upto);
+        self.purged = later_by_index(self.purged, upto);
         self.entries = self.entries.split_off(&(upto.index + 1));
     }
 
@@ -125,8 +131,11 @@ impl Contents {
 
 /// Returns the log id with the higher index. The terms do not matter: a snapshot of a later term
 /// may end before the remaining entries of an earlier leader.
-fn further(one: Option<LogId>, other: LogId) -> Option<LogId> {
-    one.filter(|one| one.index >= other.index).or(Some(other))
+fn later_by_index(one: Option<LogId>, other: LogId) -> Option<LogId> {
+    match one {
+        Some(one) if one.index >= other.index => Some(one),
+        _ => Some(other),
+    }
 }
 
 /// Raft's entries and votes on disk.
@@ -137,7 +146,7 @@ pub(crate) struct Journal {
     options: JournalOptions,
     /// The full segments, in order.
     full: Vec<Segment>,
-    active: Active<AnyFile>,
+    active: ActiveSegment<AnyFile>,
     /// The sequence number of the next frame.
     next_sequence: u64,
     /// Frames below this number are durable.
@@ -147,6 +156,7 @@ pub(crate) struct Journal {
     last: Option<LogId>,
     /// The last purged entry.
     purged: Option<LogId>,
+    /// True after a failed write or sync, which leaves the content of the disk unknown.
     failed: bool,
 }
 
@@ -160,10 +170,12 @@ struct Segment {
 
 /// The segment that is written to.
 #[derive(Debug)]
-struct Active<F> {
+struct ActiveSegment<F> {
     segment: Segment,
     file: F,
+    /// The position after the last frame.
     end: u64,
+    /// The length of the file. It has only zeros from `end` on.
     allocated: u64,
 }
 
@@ -203,24 +215,35 @@ impl Journal {
     /// Removes segments that contain only purged entries, once the purge is durable. A failed
     /// removal is retried next time.
     pub(crate) fn remove_purged(&mut self) -> io::Result<()> {
-        let purged = self.purged.map(|purged| purged.index);
-        let is_over = |segment: &Segment| segment.last_index <= purged;
-        // In order, so that a power failure never leaves a gap between segments.
-        while self.synced == self.next_sequence && self.full.first().is_some_and(is_over) {
-            self.disk.remove_file(&self.full[0].path)?;
+        // The purge record may be among the unsynced frames.
+        if self.synced < self.next_sequence {
+            return Ok(());
+        }
+        let purged_index = self.purged.map(|purged| purged.index);
+        // Oldest first, so that a power failure never leaves a gap between segments.
+        while let Some(oldest) = self.full.first() {
+            if oldest.last_index > purged_index {
+                break;
+            }
+            // The head record of the next segment repeats the vote, so nothing else is lost.
+            assert_ne!(
+                oldest.path, self.active.segment.path,
+                "the active segment is never removed"
+            );
+            self.disk.remove_file(&oldest.path)?;
             self.full.remove(0);
         }
         Ok(())
     }
 
-    /// Allocates room for `bytes` more bytes plus the headroom, if the disk has space. Returns the
-    /// available room.
+    /// Preallocates `bytes` more bytes plus the headroom, if the disk has space. Returns
+    /// [`Journal::free_bytes`].
     pub(crate) fn reserve(&mut self, bytes: u64) -> u64 {
         let wanted = self.active.end + bytes + self.options.headroom_bytes;
         if wanted > self.active.allocated {
             let target = wanted.next_multiple_of(self.options.step_bytes);
-            // A full disk is not an error here: the caller gets the available room, and decides
-            // what to write.
+            // A full disk is not an error here: the caller learns how much is available, and
+            // decides what to write.
             if self.active.file.allocate(target).is_ok() {
                 self.active.allocated = target;
             }
@@ -264,7 +287,7 @@ impl Journal {
         for record in records {
             put(record, self.next_sequence, self.synced, &mut bytes);
             self.next_sequence += 1;
-            self.remember(record);
+            self.track_state(record);
         }
         self.reserve(bytes.len() as u64);
         self.active.file.write_at(&[IoSlice::new(&bytes)], self.active.end)?;
@@ -274,7 +297,7 @@ impl Journal {
     }
 
     /// Updates the state that will be written to the `Head` record of the next segment.
-    fn remember(&mut self, record: &JournalRecord) {
+    fn track_state(&mut self, record: &JournalRecord) {
         match record {
             JournalRecord::Entry(entry) => {
                 let segment = &mut self.active.segment;
@@ -283,8 +306,8 @@ impl Journal {
             }
             JournalRecord::Vote(vote) => self.vote = Some(*vote),
             JournalRecord::Purge(log_id) => {
-                self.purged = further(self.purged, *log_id);
-                self.last = further(self.last, *log_id);
+                self.purged = later_by_index(self.purged, *log_id);
+                self.last = later_by_index(self.last, *log_id);
             }
             JournalRecord::Truncate { last } => self.last = *last,
             JournalRecord::Head { .. } => {}
@@ -294,16 +317,25 @@ impl Journal {
     /// Starts a new segment. If there is no space or file descriptor for one, the current segment
     /// keeps growing.
     fn roll(&mut self) -> io::Result<()> {
+        // Recovery accepts a torn write only in the last segment.
+        assert_eq!(self.synced, self.next_sequence, "a segment is durable before the next begins");
         let head = self.head();
-        let begun = begin(&self.disk, &self.dir, &self.options, self.next_sequence, &head);
-        let mut next = match begun {
+        let created =
+            create_segment(&self.disk, &self.dir, &self.options, self.next_sequence, &head);
+        let mut next = match created {
+            Ok(next) => next,
             Err(error) if is_resource_exhausted(&error) => return Ok(()),
-            begun => begun.inspect_err(|_| self.failed = true)?,
+            Err(error) => {
+                self.failed = true;
+                return Err(error);
+            }
         };
         next.segment.last_index = self.active.segment.last_index;
+        // The head record has used one sequence number, and is durable.
         self.next_sequence += 1;
         self.synced = self.next_sequence;
-        self.full.push(std::mem::replace(&mut self.active, next).segment);
+        let full = std::mem::replace(&mut self.active, next);
+        self.full.push(full.segment);
         Ok(())
     }
 
@@ -322,13 +354,13 @@ fn put(record: &JournalRecord, sequence: u64, synced: u64, out: &mut Vec<u8>) {
 
 /// Creates the segment whose first frame has this number. The segment and its name are durable when
 /// this returns.
-fn begin(
+fn create_segment(
     disk: &AnyDisk,
     dir: &Path,
     options: &JournalOptions,
     sequence: u64,
     head: &JournalRecord,
-) -> io::Result<Active<AnyFile>> {
+) -> io::Result<ActiveSegment<AnyFile>> {
     let path = dir.join(segment_name(sequence));
     let file = disk.open(&path, OpenMode::CreateNew)?;
     let allocated = options.headroom_bytes.next_multiple_of(options.step_bytes);
@@ -342,7 +374,7 @@ fn begin(
     file.sync()?;
     disk.sync_dir(dir)?;
     let segment = Segment { path, last_index: None };
-    Ok(Active { segment, file, end: bytes.len() as u64, allocated })
+    Ok(ActiveSegment { segment, file, end: bytes.len() as u64, allocated })
 }
 
 const SUFFIX: &str = ".journal";
@@ -360,5 +392,8 @@ pub(crate) fn is_in(disk: &AnyDisk, dir: &Path) -> bool {
 /// Returns the number of a segment's first frame from its file name, or `None` for other files.
 fn segment_sequence(name: &str) -> Option<u64> {
     let digits = name.strip_suffix(SUFFIX)?;
-    (digits.len() == 20).then(|| digits.parse().ok()).flatten()
+    if digits.len() != 20 {
+        return None;
+    }
+    digits.parse().ok()
 }

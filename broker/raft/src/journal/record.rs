@@ -1,4 +1,4 @@
-//! A journal record: a single fact that Raft must not forget.
+//! A journal record: one change to Raft's persistent state.
 
 use engine::metadata::codec::{CodecError, Field, Reader};
 
@@ -7,7 +7,7 @@ use crate::types::{Entry, LogId, Vote};
 /// The version in which records are written, and the newest that can be read.
 pub(super) const VERSION: u8 = 0;
 
-/// A fact to remember. Replaying the records in order yields the state of the journal.
+/// A change to the log or the vote. Replaying the records in order yields the state of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum JournalRecord {
     /// The first record of every segment: it summarizes the state of the earlier segments, except

@@ -3,8 +3,8 @@
 //! Segments are read in order, frame by frame. If a frame is unreadable and not just zeros, there
 //! are two cases. In the last segment, a power failure may have interrupted a write: its frames
 //! were never acknowledged, and are zeroed. Otherwise the disk has lost durable data: then nothing
-//! is repaired and the start fails, because a broker that forgets topics would go on to delete
-//! their data.
+//! is repaired and the start fails, because a broker whose metadata lacks topics would go on to
+//! delete their data.
 //!
 //! Recovery trusts only the data on the device. After a failed sync, a page looks intact in the
 //! page cache but would be lost with the next power failure, although later frames say that it is
@@ -18,7 +18,8 @@ use storage::disk::{self, AnyDisk, AnyFile, Disk, DiskFile, OpenMode};
 
 use super::frame::Frame;
 use super::{
-    Active, Contents, Journal, JournalOptions, JournalRecord, Segment, begin, segment_sequence,
+    ActiveSegment, Contents, Journal, JournalOptions, JournalRecord, Segment, create_segment,
+    segment_sequence,
 };
 
 /// The reason why a journal cannot be opened.
@@ -70,8 +71,8 @@ impl Journal {
         dir: &Path,
         options: JournalOptions,
     ) -> Result<(Self, Contents), OpenError> {
-        let mut segments = find(&disk, dir)?;
-        drop_unused(&disk, &mut segments)?;
+        let mut segments = read_segments(&disk, dir)?;
+        remove_unused_segment(&disk, &mut segments)?;
         let mut replay = Replay::default();
         let mut full = Vec::new();
         let last = segments.pop();
@@ -88,10 +89,13 @@ impl Journal {
             }
             None => {
                 let head = JournalRecord::Head { last: None, vote: None };
+                // The head record of a new journal is frame 0.
                 replay.next_sequence = 1;
-                begin(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
+                create_segment(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
             }
         };
+        // The last process may have ended between the creation of a segment and the sync of its
+        // name.
         disk.sync_dir(dir).map_err(io_error(dir))?;
         let Replay { contents, next_sequence, .. } = replay;
         let journal = Self {
@@ -128,14 +132,18 @@ impl SegmentFile {
         }
     }
 
-    /// Checks that the unreadable data at the end of the last segment was never durable.
+    /// Checks that the unreadable data from position `end` of the last segment on was never
+    /// durable. `sequence` is the number of the frame that is missing there.
     fn check_torn(&self, end: usize, sequence: u64) -> Result<(), OpenError> {
-        let mut later = Frame::find_all(&self.bytes[end..]);
-        if later.any(|frame| frame.synced > sequence) {
-            Err(self.damaged(end, "unreadable frame that was already synced"))
-        } else {
-            Ok(())
+        // A power failure may keep any subset of the unsynced frames, so an intact later frame is
+        // no damage in itself. It is if it was written after a sync that covered the unreadable
+        // one.
+        for later in Frame::find_all(&self.bytes[end..]) {
+            if later.synced > sequence {
+                return Err(self.damaged(end, "unreadable frame that was already synced"));
+            }
         }
+        Ok(())
     }
 
     fn no_head(&self) -> OpenError {
@@ -190,8 +198,9 @@ impl Replay {
         at: usize,
         frame: &Frame<'_>,
     ) -> Result<(), OpenError> {
-        let foreign = |source| OpenError::Unsupported { path: segment.path.clone(), source };
-        let record = JournalRecord::take(frame.kind, frame.version, frame.body).map_err(foreign)?;
+        let unsupported = |source| OpenError::Unsupported { path: segment.path.clone(), source };
+        let record =
+            JournalRecord::take(frame.kind, frame.version, frame.body).map_err(unsupported)?;
         if (at == 0) != matches!(record, JournalRecord::Head { .. }) {
             return Err(segment.damaged(at, "head frame missing or misplaced"));
         }
@@ -207,10 +216,10 @@ impl Replay {
 }
 
 /// Returns all segments in the directory, in order. Creates the directory if it is missing.
-fn find(disk: &AnyDisk, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
+fn read_segments(disk: &AnyDisk, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     disk.create_dir(dir).map_err(io_error(dir))?;
-    if let Some(above) = dir.parent() {
-        disk.sync_dir(above).map_err(io_error(above))?;
+    if let Some(parent) = dir.parent() {
+        disk.sync_dir(parent).map_err(io_error(parent))?;
     }
     let mut segments = Vec::new();
     for entry in disk.list(dir).map_err(io_error(dir))? {
@@ -228,12 +237,15 @@ fn find(disk: &AnyDisk, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
 }
 
 /// Removes a last segment without frames, whose creation was interrupted by a power failure.
-fn drop_unused(disk: &AnyDisk, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
-    let unused = |last: &mut SegmentFile| Frame::find_all(&last.bytes).next().is_none();
-    match segments.pop_if(unused) {
-        Some(last) => disk.remove_file(&last.path).map_err(io_error(&last.path)),
-        None => Ok(()),
+fn remove_unused_segment(disk: &AnyDisk, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
+    let Some(last) = segments.last() else { return Ok(()) };
+    // Records are written only after the head is durable, so none was acknowledged.
+    let has_frames = Frame::find_all(&last.bytes).next().is_some();
+    if !has_frames {
+        disk.remove_file(&last.path).map_err(io_error(&last.path))?;
+        segments.pop();
     }
+    Ok(())
 }
 
 /// Continues with the last segment: zeroes a torn write, and syncs everything that was read.
@@ -242,7 +254,7 @@ fn reopen(
     last: SegmentFile,
     end: usize,
     last_index: Option<u64>,
-) -> Result<Active<AnyFile>, OpenError> {
+) -> Result<ActiveSegment<AnyFile>, OpenError> {
     let error = || io_error(&last.path);
     let file = disk.open(&last.path, OpenMode::Write).map_err(error())?;
     let end = end as u64;
@@ -250,8 +262,10 @@ fn reopen(
     if !is_zero(&last.bytes[end as usize..]) {
         file.zero(end..allocated).map_err(error())?;
     }
+    // If only the process has crashed, frames that it never synced were read from the page cache.
+    // The next frames will state that they are durable.
     file.sync().map_err(error())?;
-    Ok(Active { segment: Segment { path: last.path, last_index }, file, end, allocated })
+    Ok(ActiveSegment { segment: Segment { path: last.path, last_index }, file, end, allocated })
 }
 
 fn is_zero(bytes: &[u8]) -> bool {

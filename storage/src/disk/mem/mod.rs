@@ -288,10 +288,14 @@ impl DiskState {
     }
 
     fn check_names(&mut self, path: &Path) -> io::Result<()> {
-        match self.fails(Fault::Name) {
-            _ if self.is_broken(self.volume_of(path)) => Err(eio()),
-            true => Err(io::Error::from_raw_os_error(libc::ENOSPC)),
-            false => Ok(()),
+        // The fault's countdown advances even if the device is broken.
+        let is_full = self.fails(Fault::Name);
+        if self.is_broken(self.volume_of(path)) {
+            Err(eio())
+        } else if is_full {
+            Err(io::Error::from_raw_os_error(libc::ENOSPC))
+        } else {
+            Ok(())
         }
     }
 

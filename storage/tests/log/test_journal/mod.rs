@@ -144,7 +144,7 @@ impl Machine {
 
     /// Appends a record to each log, and returns the number of logs for which the journal has made
     /// it durable.
-    fn journal_all(&mut self, process: &mut Process) -> Result<usize> {
+    fn append_to_all(&mut self, process: &mut Process) -> Result<usize> {
         for at in 0..LOGS {
             let bytes = 1 + self.below(500);
             self.append(process, at, bytes)?;
@@ -191,7 +191,7 @@ impl Machine {
             5..=7 => process.flush(at)?,
             8 => process.checkpoint(Duration::from_secs(1))?,
             9 => process.journal.erase(&process.dir, Duration::MAX)?,
-            _ => drop(self.journal_all(process)?),
+            _ => drop(self.append_to_all(process)?),
         }
         process.journal(&tasks)?;
         self.acknowledge(process);
@@ -289,7 +289,7 @@ fn a_failed_sync_keeps_the_entries_of_its_log() {
 fn a_round_takes_one_write_and_one_sync_and_no_space() {
     let mut machine = Machine::new(1);
     let mut process = machine.restart("new");
-    while machine.journal_all(&mut process).expect("no fault") > 0 {}
+    while machine.append_to_all(&mut process).expect("no fault") > 0 {}
     assert_eq!(process.journal.size_bytes(), 64 << 10, "the journal is full");
     process.checkpoint(Duration::MAX).expect("no fault");
     machine.disk.set_capacity(Some(machine.disk.bytes()));
@@ -304,7 +304,7 @@ fn crashed() -> (Machine, [PathBuf; 3]) {
     let mut machine = Machine::new(1);
     let mut process = machine.restart("new");
     for _ in 0..6 {
-        assert_eq!(machine.journal_all(&mut process).expect("no fault"), LOGS);
+        assert_eq!(machine.append_to_all(&mut process).expect("no fault"), LOGS);
     }
     machine.disk.crash(1);
     (machine, ["000", "001", "002"].map(|name| Path::new("data").join(DIR_NAME).join(name)))
@@ -349,14 +349,14 @@ fn a_file_that_is_removed_while_the_journal_runs_returns() {
         let mut machine = Machine::new(1);
         let mut process = machine.restart("new");
         for lap in 0..4 {
-            while machine.journal_all(&mut process).expect(name) > 0 {}
+            while machine.append_to_all(&mut process).expect(name) > 0 {}
             if lap == 0 {
                 let path = Path::new("data").join(DIR_NAME).join(name);
                 machine.disk.remove_file(&path).expect("the file");
             }
             process.checkpoint(Duration::MAX).expect(name);
         }
-        assert_eq!(machine.journal_all(&mut process).expect(name), LOGS);
+        assert_eq!(machine.append_to_all(&mut process).expect(name), LOGS);
         machine.disk.crash(1);
         machine.restart(name);
     }
@@ -370,11 +370,11 @@ fn a_replay_never_sets_the_time_of_a_segment_back() {
         let mut machine = Machine::new(1);
         machine.disk.set_time(TimestampMs(written));
         let mut process = machine.restart("new");
-        machine.journal_all(&mut process).expect("no fault");
+        machine.append_to_all(&mut process).expect("no fault");
         for at in 0..LOGS {
             process.flush(at).expect("no fault");
         }
-        assert_eq!(machine.journal_all(&mut process).expect("no fault"), LOGS);
+        assert_eq!(machine.append_to_all(&mut process).expect("no fault"), LOGS);
         machine.disk.crash(1);
         machine.disk.set_time(TimestampMs(0));
         machine.restart("after the crash");
