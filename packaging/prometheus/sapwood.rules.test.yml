@@ -286,7 +286,7 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDiskFullSoon", instance="a", directory="/d"}', value: 1}]}
 
-  - name: a new disk fills up, but has plenty of room
+  - name: a new disk fills up, but has plenty of free space
     interval: 1m
     input_series:
       - {series: 'sapwood_log_dir_free_bytes{job="sapwood", instance="a", directory="/d"}', values: 990-2x59}

@@ -213,7 +213,7 @@ groups:
           description: The broker refuses records when less than storage.min.free.bytes is free.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddisknearlyfull{{ end }}'
 
-      # Ignores disks with plenty of room: every new topic grows until its retention takes effect.
+      # Ignores disks with plenty of free space: every new topic grows until its retention takes effect.
       - alert: SapwoodDiskFullSoon
         expr: |
           sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.4 >= 0.05
@@ -407,7 +407,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Share group {{ $labels.group }} cannot write the dead letters of {{ $labels.topic }}
+          summary: Share group {{ $labels.group }} cannot write the dead-letter records of {{ $labels.topic }}
           description: "About {{ $value | humanize }} attempts have failed in five minutes."
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddeadlettersfail{{ end }}'
 
@@ -417,7 +417,7 @@ groups:
           sum by (job, namespace, cluster, group, topic) (increase(sapwood_share_abandoned_records_total{reason!="expired"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: Share group {{ $labels.group }} has given up records of {{ $labels.topic }}
+          summary: Share group {{ $labels.group }} has abandoned records of {{ $labels.topic }}
           description: "About {{ $value | humanize }} records will not be delivered again, although no member has accepted or rejected them."
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrecordsabandoned{{ end }}'
 

@@ -16,8 +16,10 @@
 //!    neither the metadata nor any backup refers to it. It also deletes the objects that were never
 //!    committed.
 //!
-//! This module therefore never deletes an object. If one is lost or damaged, a replica that still
-//! has its records uploads them again.
+//! An object also becomes garbage when its topic is purged, when the leader proposes to remove the
+//! whole remote log, or when a new full copy of a compacted log replaces it. Nothing in this module
+//! decides to delete an object. If one is lost or damaged, a replica that still has its records
+//! uploads them again.
 
 pub(crate) mod bucket;
 pub(crate) mod cache;

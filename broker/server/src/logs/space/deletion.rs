@@ -99,7 +99,7 @@ impl Partitions {
             DeletionReason::Pressure(_) => "log.dir.usage.max.percent",
         };
         info!(partition = %hosted.id, from = %deleted.start, to = %deleted.end, limit, "deleted the oldest records");
-        // A crash would bring the records back until a checkpoint has the new start.
+        // A new local start survives a crash only once a checkpoint has it.
         self.dirs[hosted.log_dir()].want_checkpoints();
         Ok(deleted)
     }

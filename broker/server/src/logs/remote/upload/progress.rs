@@ -261,15 +261,16 @@ impl Partitions {
         let size = log.size_bytes();
         let uploaded_prefix = log.prefix(from);
         let uploadable_prefix = log.prefix(up_to);
-        // Earlier leaders have seen these records too. Their timestamps count only here, because a
-        // producer chooses them.
+        // A new leader does not know when the pending records arrived, so it estimates their age
+        // from their timestamps. Later it uses its own clock, because producers choose the
+        // timestamps.
         let inherited = first_seen.is_none().then(|| log.first_unread(from, up_to));
         drop(partition);
 
         let position = match state.position {
-            // Compaction moves batches.
+            // The cached position is invalid in a compacted log, whose batches move.
             Some((place, position)) if place == (epoch, from) && !upload.is_compacted => position,
-            // The read meets the same damage, and reports it.
+            // An error is ignored here, because the upload's read meets it too, and reports it.
             _ => uploaded_prefix.position().unwrap_or(0),
         };
         let first_seen = match first_seen {

@@ -116,8 +116,8 @@ async fn report_found_damage(partitions: &Partitions, repairs: &Repairs) {
 fn forget_replaced_remote_segments(partitions: &Partitions, repaired: &RemoteOffsetRanges) {
     for range in repaired.iter() {
         let Some((hosted, _)) = partitions.hosted_with_config(range.partition) else { continue };
-        // Without the lock, a reader of the old name reports the damage again, and a garbage
-        // collection ends it.
+        // If the lock is unavailable, a reader of the old name reports the damage again, and the
+        // next garbage collection clears it.
         let Ok(mut partition) = hosted.lock_briefly() else { continue };
         if partition.record_end_of_damage(range.epoch_range.first..range.epoch_range.end) {
             hosted.force_dirty_for(MaintenanceTask::Upload);
@@ -245,7 +245,8 @@ async fn upload_again(
     };
     let _reserved = uploader.reserve(expected_bytes).await;
     let mut records = transfer::read(partitions, hosted, first..end_max, false, bytes_max).await;
-    // This gives the same name even to records without timestamps.
+    // The timestamp is part of the name, which must stay the same even for records without
+    // timestamps.
     records.youngest = old.map(|remote_segment| remote_segment.youngest);
     let choose_epoch_range = move |partition: &mut Partition, end: Offset| {
         // After a truncation, these offsets may have other records than the store had.

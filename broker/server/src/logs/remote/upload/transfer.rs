@@ -119,7 +119,7 @@ impl Uploader {
         if upload.is_awaited && name.remote_segment.bytes < object_bytes {
             hosted.upload.record_expedited_upload();
         }
-        // Without the lock, the next attempt repeats this one.
+        // If the lock is unavailable, the next attempt uploads the same offsets again.
         if let Ok(mut partition) = hosted.lock_briefly() {
             partition.finish_upload(name.remote_segment);
         }

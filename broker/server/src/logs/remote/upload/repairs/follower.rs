@@ -60,7 +60,7 @@ pub(in crate::logs::remote::upload) enum FollowerRepair {
 #[derive(Debug, Default)]
 struct RemoteSegmentListing {
     all: Vec<RemoteSegment>,
-    /// Those whose objects have a possible length.
+    /// The remote segments whose objects have a length that fits their names.
     plausible: Vec<RemoteSegment>,
 }
 
