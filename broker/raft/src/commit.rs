@@ -102,7 +102,9 @@ pub(crate) async fn hand_over(raft: &Raft) {
     let others = now.replication.iter().flatten();
     let others = others.filter(|(id, _)| **id != now.id && voters.contains(*id));
     let furthest = others.max_by_key(|(_, last)| last.map(|last| last.index));
-    if let Some((successor, _)) = furthest.filter(|_| now.state == ServerState::Leader) {
+    if now.state == ServerState::Leader
+        && let Some((successor, _)) = furthest
+    {
         transfer_leadership(raft, *successor).await;
     }
 }
@@ -111,13 +113,13 @@ pub(crate) async fn hand_over(raft: &Raft) {
 pub(crate) async fn transfer_leadership(raft: &Raft, successor: DirectoryId) {
     if raft.trigger().transfer_leader(successor).await.is_ok() {
         let mut metrics = raft.metrics();
-        let is_led = async {
+        let has_stepped_down = async {
             while metrics.borrow().state == ServerState::Leader {
                 if metrics.changed().await.is_err() {
                     return;
                 }
             }
         };
-        let _ = timeout(HAND_OVER_MAX, is_led).await;
+        let _ = timeout(HAND_OVER_MAX, has_stepped_down).await;
     }
 }

@@ -7,7 +7,9 @@
 //! stops if its disk lacks any of them. Until the check ends, it neither votes nor accepts entries.
 //!
 //! ```text
-//! __cluster_metadata-0/confirmed      one line per member: directory.id, term, leader's directory.id, entries
+//! __cluster_metadata-0/confirmed
+//!
+//! one line per member: directory.id, term, leader's directory.id, entries
 //! ```
 //!
 //! The file preserves the confirmed states across restarts. It is written rarely and may lag: the

@@ -28,7 +28,7 @@ use super::state_machine::Raft;
 const CHECKS: u32 = 12;
 
 /// The time after a leader's message in which no election can be due.
-const REST: Duration = Duration::from_millis(ELECTION_MS.0 * 3 / 4);
+const TICK_PAUSE: Duration = Duration::from_millis(ELECTION_MS.0 * 3 / 4);
 
 /// The times at which other nodes last reached this one. Clones share their state.
 #[derive(Clone, Debug, Default)]
@@ -69,7 +69,7 @@ impl Contact {
     /// start an election.
     pub(crate) fn tick_pause(&self) -> Option<Duration> {
         let arrived = self.0.lock().leader?;
-        REST.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
+        TICK_PAUSE.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
 
     /// Returns whether a majority has reached this leader within the last two check intervals.
@@ -133,7 +133,8 @@ impl Contact {
         let votes = |quorum: &QuorumInfo| quorum.voters.len() > 1 && quorum.is_voter(node);
         while quorums.wait_for(votes).await.is_ok() {
             let quorum = quorums.borrow().clone();
-            let brokers = images.borrow().brokers().active().filter(|one| one.id != node).count();
+            let brokers =
+                images.borrow().brokers().active().filter(|broker| broker.id != node).count();
             let mut pause = session / CHECKS;
             if quorum.leader != Some(node) || !quorum.is_followed() {
                 self.reset();

@@ -48,7 +48,7 @@ const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Commits the active controller's proposals through Raft, and reports the results to it.
 pub(crate) struct ControllerLoop {
     failure_detector: FailureDetector,
-    pub(crate) parts: Components,
+    pub(crate) components: Components,
     deps: Deps,
     node: NodeId,
     submissions: mpsc::Receiver<Submission<ReplyTo>>,
@@ -61,7 +61,7 @@ pub(crate) struct ControllerLoop {
     role: Role,
     /// The previous leader, and the time at which a leader was last heard from.
     previous_leader: Option<NodeId>,
-    heard: LastLeaderContact,
+    last_leader_contact: LastLeaderContact,
     /// True if there are other members, so that heartbeats and elections are needed.
     has_peers: bool,
     /// True if Raft's timer runs.
@@ -87,32 +87,41 @@ enum Role {
 
 impl ControllerLoop {
     /// Creates the loop and its handle.
-    pub(crate) fn new(parts: Components, options: &RaftOptions, deps: Deps) -> (RaftHost, Self) {
+    pub(crate) fn new(
+        components: Components,
+        options: &RaftOptions,
+        deps: Deps,
+    ) -> (RaftHost, Self) {
         let (submissions, waiting) = mpsc::channel(WAITING_MAX);
-        let (heartbeats, beats) = mpsc::channel(WAITING_MAX);
+        let (heartbeats, heartbeat_receiver) = mpsc::channel(WAITING_MAX);
         let (close, closing) = watch::channel(false);
         let (closed, has_closed) = watch::channel(None);
         let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
         let clock = deps.platform.clock;
-        let heard = LastLeaderContact::default();
+        let last_leader_contact = LastLeaderContact::default();
         let clocks = Clocks::default();
-        let inbox =
-            ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
+        let inbox = ControllerInbox {
+            clock,
+            submissions,
+            heartbeats,
+            applied: components.state_machine.next(),
+        };
         let (is_participating, participating) = watch::channel(false);
-        let sources = (&quorum_seen, &heard, &clocks);
-        let local = receiver::new(&parts, options, &deps, &inbox, sources, participating.clone());
+        let sources = (&quorum_seen, &last_leader_contact, &clocks);
+        let local =
+            receiver::new(&components, options, &deps, &inbox, sources, participating.clone());
         let failure_detector = FailureDetector {
             node: options.node_id,
             inbox: inbox.clone(),
-            images: parts.state_machine.images(),
+            images: components.state_machine.images(),
             quorum: quorum_seen.clone(),
             transport: Arc::clone(&deps.transport),
             local: Arc::clone(&local),
         };
         let host = RaftHost {
             node: options.node_id,
-            images: parts.state_machine.images(),
-            latest: parts.state_machine.latest(),
+            images: components.state_machine.images(),
+            latest: components.state_machine.latest(),
             inbox,
             transport: Arc::clone(&deps.transport),
             quorum: quorum_seen,
@@ -127,18 +136,18 @@ impl ControllerLoop {
         };
         let controller = Self {
             failure_detector,
-            parts,
+            components,
             deps,
             node: options.node_id,
             submissions: waiting,
-            heartbeats: beats,
+            heartbeats: heartbeat_receiver,
             close: closing,
             closed,
             quorum,
             is_participating,
             role: Role::Standby,
             previous_leader: None,
-            heard,
+            last_leader_contact,
             has_peers: false,
             is_ticking: false,
             is_changing: false,
@@ -154,11 +163,11 @@ impl ControllerLoop {
         let begun = tokio::select! {
             biased;
             _ = self.close.changed() => None,
-            begun = self.parts.begin(&self.is_participating) => Some(begun),
+            begun = self.components.begin(&self.is_participating) => Some(begun),
         };
-        let raft = self.parts.raft.clone();
+        let raft = self.components.raft.clone();
         let session = self.deps.controller.session_timeout;
-        let contact = self.parts.contact.clone();
+        let contact = self.components.contact.clone();
         let peers = self.failure_detector.clone();
         let watch = move || contact.clone().watch(raft.clone(), peers.clone(), session);
         let watch = tokio::spawn(restart_after_panics("the contact with the quorum", watch));
@@ -166,9 +175,11 @@ impl ControllerLoop {
             Some(Ok(late_answers)) => tokio::select! {
                 biased;
                 Err(why) = late_answers => Err(why),
-                outcome = self.work() => outcome,
+                outcome = self.serve() => outcome,
             },
-            begun => begun.map_or(Ok(()), |begun| begun.map(drop)),
+            Some(Err(why)) => Err(why),
+            // The host was shut down during startup.
+            None => Ok(()),
         };
         watch.abort();
         if let Err(error) = &outcome {
@@ -180,13 +191,13 @@ impl ControllerLoop {
         self.closed.send_replace(Some(outcome));
     }
 
-    async fn work(&mut self) -> Result<(), String> {
-        let mut metrics = self.parts.raft.metrics();
+    async fn serve(&mut self) -> Result<(), String> {
+        let mut metrics = self.components.raft.metrics();
         loop {
             let seen = metrics.borrow_and_update().clone();
             self.handle_metrics(&seen).await?;
             self.propose();
-            self.answer();
+            self.send_answers();
             let tick_pause = self.regulate_ticks(seen.state);
             let wake = self.until_wake().min(tick_pause.unwrap_or(Duration::MAX));
             tokio::select! {
@@ -194,12 +205,12 @@ impl ControllerLoop {
                 // The host was shut down or dropped.
                 _ = self.close.changed() => return Ok(()),
                 changed = metrics.changed() => changed.map_err(|_| "Raft has stopped")?,
-                Some(heartbeat) = self.heartbeats.recv() => self.take(heartbeat),
-                outcome = outcome_of(&mut self.committing) => self.conclude(outcome)?,
+                Some(heartbeat) = self.heartbeats.recv() => self.handle_submission(heartbeat),
+                outcome = outcome_of(&mut self.committing) => self.handle_commit_outcome(outcome)?,
                 Some(first) = self.submissions.recv(), if self.role.is_accepting() => {
-                    self.take(first);
+                    self.handle_submission(first);
                     while self.role.is_accepting() && let Ok(next) = self.submissions.try_recv() {
-                        self.take(next);
+                        self.handle_submission(next);
                     }
                 }
                 () = sleep(wake) => {}
@@ -213,17 +224,17 @@ impl ControllerLoop {
         self.heartbeats.close();
         let finished = match &mut self.committing {
             Some(committing) => match timeout(LAST_COMMIT_WAIT_MAX, committing).await {
-                Ok(outcome) => self.conclude(outcome),
+                Ok(outcome) => self.handle_commit_outcome(outcome),
                 Err(_) => Ok(()),
             },
             None => Ok(()),
         };
         self.step_down(&SubmitError::Stopped);
-        hand_over(&self.parts.raft).await;
-        let stopped = self.parts.raft.shutdown().await;
-        self.parts.confirmations.flush();
-        self.parts.writer.close().await;
-        self.parts.state_machine.close().await;
+        hand_over(&self.components.raft).await;
+        let stopped = self.components.raft.shutdown().await;
+        self.components.confirmations.flush();
+        self.components.writer.close().await;
+        self.components.state_machine.close().await;
         self.quorum.send_modify(|quorum| quorum.leader = None);
         finished.and(stopped.map_err(|error| error.to_string()))
     }
@@ -231,13 +242,14 @@ impl ControllerLoop {
     /// Publishes the state of the quorum, and starts or stops the active controller.
     async fn handle_metrics(&mut self, metrics: &Metrics) -> Result<(), String> {
         metrics.running_state.clone().map_err(|fatal| fatal.to_string())?;
-        let quorum = QuorumInfo::of(metrics, &self.parts.addresses, &self.quorum.borrow());
+        let quorum = QuorumInfo::of(metrics, &self.components.addresses, &self.quorum.borrow());
         let leader = quorum.leader.filter(|leader| *leader != self.node);
         self.previous_leader = leader.or(self.previous_leader);
         self.quorum.send_if_modified(|known| std::mem::replace(known, quorum) != *known);
         let has_peers = metrics.membership_config.membership().nodes().count() > 1;
-        if std::mem::replace(&mut self.has_peers, has_peers) != has_peers {
-            let timers = self.parts.raft.runtime_config();
+        if self.has_peers != has_peers {
+            self.has_peers = has_peers;
+            let timers = self.components.raft.runtime_config();
             timers.heartbeat(has_peers);
             timers.elect(has_peers);
             self.watch_disk();
@@ -246,16 +258,18 @@ impl ControllerLoop {
         let is_changing = leads && membership::is_changing(metrics);
         let was_changing = std::mem::replace(&mut self.is_changing, is_changing);
         if is_changing && !was_changing {
-            let members = Arc::clone(&self.parts.members);
+            let members = Arc::clone(&self.components.members);
             let complete = move || Arc::clone(&members).complete_change();
             tokio::spawn(restart_after_panics("a change of voters", complete));
         }
         let term = leads.then_some(metrics.current_term);
+        // An active controller lasts for one term, because another leader may have changed the
+        // metadata in between.
         if self.role.term() != term {
             self.step_down(&SubmitError::NotController(leader));
             if let Some(term) = term {
                 self.role = Role::CatchingUp(term);
-                self.committing = Some(Box::pin(confirm(self.parts.raft.clone())));
+                self.committing = Some(Box::pin(confirm(self.components.raft.clone())));
             }
         }
         self.snapshot_and_purge(metrics).await
@@ -265,26 +279,27 @@ impl ControllerLoop {
     /// the time until it may be needed again.
     fn regulate_ticks(&mut self, state: ServerState) -> Option<Duration> {
         let follows = matches!(state, ServerState::Follower | ServerState::Learner);
-        let tick_pause = self.parts.contact.tick_pause().filter(|_| follows);
+        let tick_pause = if follows { self.components.contact.tick_pause() } else { None };
         let is_ticking = self.has_peers && tick_pause.is_none();
-        if std::mem::replace(&mut self.is_ticking, is_ticking) != is_ticking {
-            self.parts.raft.runtime_config().tick(is_ticking);
+        if self.is_ticking != is_ticking {
+            self.is_ticking = is_ticking;
+            self.components.raft.runtime_config().tick(is_ticking);
         }
         tick_pause
     }
 
     /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.
     async fn snapshot_and_purge(&mut self, metrics: &Metrics) -> Result<(), String> {
-        let trigger = self.parts.raft.trigger();
-        let machine = &self.parts.state_machine;
-        if self.snapshots.is_due(machine.unsaved_bytes(), machine.saved_bytes()) {
+        let trigger = self.components.raft.trigger();
+        let state_machine = &self.components.state_machine;
+        if self.snapshots.is_due(state_machine.unsaved_bytes(), state_machine.saved_bytes()) {
             trigger.snapshot().await.map_err(|fatal| fatal.to_string())?;
         }
         let snapshot = metrics.snapshot.map(|last| last.index);
         if snapshot != self.snapshot {
             self.snapshot = snapshot;
             let kept = if self.has_peers { KEPT_BYTES } else { 0 };
-            let upto = snapshot.and_then(|last| self.parts.log.purgeable(last, kept));
+            let upto = snapshot.and_then(|last| self.components.log.purgeable(last, kept));
             if let Some(upto) = upto {
                 trigger.purge_log(upto).await.map_err(|fatal| fatal.to_string())?;
             }
@@ -295,8 +310,8 @@ impl ControllerLoop {
     /// Watches the disk, to transfer the leadership if it hangs.
     fn watch_disk(&self) {
         if let Role::Active(term, _) = self.role {
-            let raft = self.parts.raft.clone();
-            let writer = self.parts.writer.clone();
+            let raft = self.components.raft.clone();
+            let writer = self.components.writer.clone();
             let disk_timeout = self.deps.controller.session_timeout;
             let watch =
                 move || disk_watchdog::watch(raft.clone(), writer.clone(), term, disk_timeout);
@@ -304,6 +319,7 @@ impl ControllerLoop {
         }
     }
 
+    /// Ends the active controller, if there is one, and fails its pending requests with this error.
     fn step_down(&mut self, why: &SubmitError) {
         self.committing = None;
         if let Role::Active(_, controller) = std::mem::replace(&mut self.role, Role::Standby) {
@@ -311,14 +327,15 @@ impl ControllerLoop {
         }
     }
 
-    fn take(&mut self, mut submission: Submission<ReplyTo>) {
+    /// Passes a request to the active controller, or refuses it.
+    fn handle_submission(&mut self, mut submission: Submission<ReplyTo>) {
         if let Request::UpdateFeatures(request) = &mut submission.request {
-            request.known = membership::known_features(&self.parts.raft.metrics().borrow());
+            request.known = membership::known_features(&self.components.raft.metrics().borrow());
         }
         let is_heartbeat = matches!(submission.request, Request::Heartbeat(_));
         let session = self.deps.controller.session_timeout;
         let may_answer =
-            !is_heartbeat || self.parts.contact.may_confirm(&self.quorum.borrow(), session);
+            !is_heartbeat || self.components.contact.may_confirm(&self.quorum.borrow(), session);
         match &mut self.role {
             Role::Active(_, controller) if may_answer => {
                 controller.submit(self.deps.platform.clock.now(), submission)
@@ -331,29 +348,30 @@ impl ControllerLoop {
         }
     }
 
+    /// Starts to commit the active controller's next proposal, if it has one.
     fn propose(&mut self) {
         let Role::Active(_, controller) = &mut self.role else {
             return;
         };
-        let headroom = self.parts.headroom;
-        let space = LogSpace { free_bytes: self.parts.writer.known_free_bytes(), headroom };
+        let headroom = self.components.headroom;
+        let space = LogSpace { free_bytes: self.components.writer.known_free_bytes(), headroom };
         let began = self.deps.platform.clock.now();
         let proposal = controller.propose(began, space);
         controller.was_busy(began.instant, self.deps.platform.clock.instant());
         if let Some(proposal) = proposal {
-            let raft = self.parts.raft.clone();
-            let writer = self.parts.writer.clone();
+            let raft = self.components.raft.clone();
+            let writer = self.components.writer.clone();
             self.committing = Some(Box::pin(commit(raft, writer, headroom, proposal)));
         }
     }
 
-    fn conclude(&mut self, outcome: Outcome) -> Result<(), String> {
+    fn handle_commit_outcome(&mut self, outcome: Outcome) -> Result<(), String> {
         self.committing = None;
         match (outcome, &mut self.role) {
             (Outcome::Fatal(error), _) => return Err(error),
             // A leadership transfer is in progress, and the successor has not taken over yet.
             (Outcome::NotLeader, Role::CatchingUp(_)) => {
-                let raft = self.parts.raft.clone();
+                let raft = self.components.raft.clone();
                 self.committing = Some(Box::pin(async move {
                     sleep(HAND_OVER_CHECK_DELAY).await;
                     confirm(raft).await
@@ -365,11 +383,13 @@ impl ControllerLoop {
                 self.step_down(&SubmitError::NotController(None));
             }
             (Outcome::Done, Role::CatchingUp(term)) => {
-                let image = (**self.parts.state_machine.images().borrow()).clone();
+                let image = (**self.components.state_machine.images().borrow()).clone();
                 let Deps { controller, rules, .. } = &self.deps;
                 let mut controller = Controller::new(image, controller.clone(), rules.clone());
-                if let (Some(node), Some(heard)) = (self.previous_leader, *self.heard.lock()) {
-                    controller = controller.after(node, heard);
+                if let (Some(node), Some(last_leader_contact)) =
+                    (self.previous_leader, *self.last_leader_contact.lock())
+                {
+                    controller = controller.after(node, last_leader_contact);
                 }
                 self.role = Role::Active(*term, Box::new(ActiveController::new(controller)));
                 if self.has_peers {
@@ -384,11 +404,11 @@ impl ControllerLoop {
             }
             (Outcome::Done | Outcome::NoSpace, _) => {}
         }
-        self.answer();
+        self.send_answers();
         Ok(())
     }
 
-    fn answer(&mut self) {
+    fn send_answers(&mut self) {
         if let Role::Active(_, controller) = &mut self.role {
             send_replies(controller.take_answers());
         }

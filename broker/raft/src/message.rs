@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! version  u8     0
-//! to       uuid?  the receiver's directory: another node may have taken over its address, and must not vote in its place.
-//!                 Absent if the directory is unknown
+//! to       uuid?  the receiver's directory, unless it is unknown: another node may have taken
+//!                 over its address, and must not vote in its place
 //! from     i32    the sender's node id
 //! kind     u8     kind of the message or answer
 //! body            its fields, in the codec of the metadata records

@@ -251,7 +251,7 @@ async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     make_log_dir(&disk);
     let life = async {
         let (host, controller) = start::open(disk.any(), &options(), deps()).await.expect("opens");
-        let raft = controller.parts.raft.clone();
+        let raft = controller.components.raft.clone();
         let requests = async {
             let mut quorum = host.quorum.clone();
             drop(quorum.wait_for(|quorum| quorum.leader == Some(ME)).await.expect("it runs"));

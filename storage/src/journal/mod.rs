@@ -2,11 +2,12 @@
 //! write and one sync (docs/decisions/journal.md).
 //!
 //! ```text
-//! under a log's lock   log.journal_task(..)                    the bytes that are not durable yet
-//! without it           journal.append(..)                      copies those of many logs, and syncs once
-//! under the lock       log.journaled(..)                       the records may be acknowledged
-//! seconds later        journal.begin_checkpoint(..), a flush of each log, journal.finish_checkpoint(..)
-//!                      journal.erase(..)                       zeros the copies that are no longer needed
+//! under a log's lock   log.journal_task(..)            the bytes that are not durable yet
+//! without it           journal.append(..)              copies those of many logs, and syncs once
+//! under the lock       log.journaled(..)               the records may be acknowledged
+//! seconds later        journal.begin_checkpoint(..)    returns the logs to flush
+//!                      journal.finish_checkpoint(..)   releases their entries
+//!                      journal.erase(..)               overwrites released entries with zeros
 //! ```
 //! The journal is only an optimization. Whenever it does not accept an append, an ordinary flush
 //! makes that append durable. It exists from the first append until a clean shutdown, and

@@ -113,7 +113,7 @@ impl Log {
                 up_to: self.offsets.end,
                 newest: self.active.base(),
                 newest_size: self.active.size(),
-                new_id: self.journaling.next_id.filter(|_| self.journaling.id.is_none()),
+                new_id: if self.journaling.id.is_none() { self.journaling.next_id } else { None },
                 truncations: *unsynced.truncations(),
                 changes: unsynced.changes,
                 snapshot: unsynced.snapshot.clone(),

@@ -2,7 +2,9 @@
 //! retention and searches need, so a listing is the index.
 //!
 //! ```text
-//! remote-segments/<topic id>/<partition>/<first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<youngest>_<bytes>
+//! remote-segments/<topic id>/<partition>/<name>
+//!
+//! <first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<youngest>_<bytes>
 //! ```
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};

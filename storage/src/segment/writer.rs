@@ -303,7 +303,10 @@ impl Writer {
     /// Returns a task that prefaults the pages for the next appends. It runs without the log's
     /// lock.
     pub(crate) fn prefault_task(&self) -> Option<Prefault> {
-        let map = self.map.clone().filter(|_| self.limits.appends_through_map)?;
+        if !self.limits.appends_through_map {
+            return None;
+        }
+        let map = self.map.clone()?;
         Some(Prefault { map, from: self.size })
     }
 
