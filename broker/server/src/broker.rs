@@ -18,7 +18,6 @@ use crate::auto_creation::TopicCreator;
 use crate::backups::Backups;
 use crate::context::NodeContext;
 use crate::coordinators::Coordinators;
-use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
 use crate::link::LinkManager;
 use crate::logs::Partitions;
@@ -230,11 +229,6 @@ impl Broker {
     /// Returns the delivery of records to share groups.
     pub fn queues(&self) -> &Queues {
         &self.queues
-    }
-
-    /// Returns the group coordinators.
-    pub fn groups(&self) -> &Arc<Groups> {
-        &self.coordinators.groups
     }
 
     /// Returns the transaction coordinators.
