@@ -14,7 +14,7 @@ from .programs import TARGET, background
 
 # The memory that `level_ground` touches: more than any of W1 to W6 writes between two calls.
 TOUCHED = 3 << 30
-CALM_SECONDS, STALL_SECONDS = 8, 0.02
+IDLE_SECONDS, STALL_SECONDS = 8, 0.02
 
 
 def level_ground():
@@ -31,7 +31,7 @@ def level_ground():
     mmap.mmap(-1, TOUCHED, flags=flags).close()
 
 
-def await_calm_disk():
+def await_idle_disk():
     """Waits until no sync has been slow for a while. Use this instead of `level_ground` before measuring the latency of syncs.
 
     The host of a virtual machine takes freed memory back, and may stall the disk meanwhile. For 20 seconds after `level_ground`, a bare
@@ -42,7 +42,7 @@ def await_calm_disk():
     os.sync()
     with tempfile.TemporaryFile(dir=TARGET) as file:
         began = stalled = time.monotonic()
-        while (now := time.monotonic()) < min(stalled + CALM_SECONDS, began + 10 * CALM_SECONDS):
+        while (now := time.monotonic()) < min(stalled + IDLE_SECONDS, began + 10 * IDLE_SECONDS):
             os.pwrite(file.fileno(), bytes(4096), 0)
             os.fdatasync(file.fileno())
             if time.monotonic() > now + STALL_SECONDS:

@@ -52,7 +52,7 @@ def play_round(suite, number, whole_runs, results):
             directory = whole_run.directory / f"{part}-{number}"
             with contextlib.ExitStack() as cleanup:
                 figures = suite.PARTS[part](Trial(whole_run.name, directory, cleanup, whole_run))
-            results.note(number, whole_run.name, figures)
+            results.record(number, whole_run.name, figures)
             if not getattr(suite, "KEEPS_FILES", False):
                 shutil.rmtree(directory)
 

@@ -20,7 +20,7 @@ class Results:
         self.format = table_of_cases if has_cases else table
         self.origin = origin()
 
-    def note(self, number, name, figures):
+    def record(self, number, name, figures):
         for figure, value in figures.items():
             self.by_broker[name].setdefault(figure, []).append(value)
         told = ", ".join(f"{figure} {shown(value)}" for figure, value in figures.items())

@@ -22,8 +22,8 @@ for number in range(rate * (warm_up + seconds)):
     time.sleep(max(due - time.monotonic(), 0))
     if number == rate * warm_up:
         print("begin", flush=True)
-    note = lambda error, _, due=due: sys.exit(str(error)) if error else due >= start + warm_up and took.append(time.monotonic() - due)
-    producer.produce(topic, values[number % len(values)], f"key-{number}", on_delivery=note)
+    on_delivery = lambda error, _, due=due: sys.exit(str(error)) if error else due >= start + warm_up and took.append(time.monotonic() - due)
+    producer.produce(topic, values[number % len(values)], f"key-{number}", on_delivery=on_delivery)
     producer.poll(0)
 producer.flush()
 took.sort()

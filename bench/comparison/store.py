@@ -74,7 +74,7 @@ class Store(http.server.ThreadingHTTPServer):
     def ended(self, method, prefix, since=0):
         return [one for one in self.transfers if one.method == method and one.key.startswith(prefix) and one.began >= since]
 
-    def own_rate(self, prefix, piece, readers):
+    def own_rate(self, prefix, chunk_bytes, readers):
         """Reads objects with parallel ranged GETs, and returns the bytes per second."""
 
         def get(key, start, end):
@@ -84,7 +84,7 @@ class Store(http.server.ThreadingHTTPServer):
                 return sum(iter(lambda: response.readinto(buffer), 0))
 
         sizes = self.sizes(prefix).items()
-        ranges = [(key, start, min(start + piece, size)) for key, size in sizes for start in range(0, size, piece)]
+        ranges = [(key, start, min(start + chunk_bytes, size)) for key, size in sizes for start in range(0, size, chunk_bytes)]
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(readers) as pool:
             return sum(pool.map(get, *zip(*ranges))) / (time.monotonic() - began)

@@ -33,16 +33,16 @@ def receive(connection):
     """Reads one response, and strips its correlation id."""
     answer = b""
     while len(answer) < 4:
-        piece = connection.recv(4 - len(answer))
-        if not piece:
+        chunk = connection.recv(4 - len(answer))
+        if not chunk:
             raise ConnectionError("the broker closed the connection")
-        answer += piece
+        answer += chunk
     size, answer = struct.unpack(">i", answer)[0], b""
     while len(answer) < size:
-        piece = connection.recv(size - len(answer))
-        if not piece:
+        chunk = connection.recv(size - len(answer))
+        if not chunk:
             raise ConnectionError("the broker closed the connection")
-        answer += piece
+        answer += chunk
     return Reader(answer[4:])
 
 

@@ -10,7 +10,7 @@ import sys
 import time
 
 from ..loads import UNBATCHED, bench, command
-from ..machine import await_calm_disk, level_ground
+from ..machine import await_idle_disk, level_ground
 from ..options import fixed, scaled
 from ..programs import background, run
 
@@ -74,7 +74,7 @@ def tenant(trial):
     p99 = lambda: bench(broker, "produce", *load)["aggregatedPublishLatency99pct"]
     run(*command(broker, "topic", "create", "noisy", "-p", fixed(1000, 10)))
     p99()
-    await_calm_disk()
+    await_idle_disk()
     alone = p99()
     noise = ["-t", "noisy", "-r", 5000, "-s", SIZE, "--acks", "all", "--key", "random:100000", "-d", f"{lead + seconds + 2}s"]
     with background(*command(broker, "bench", "produce", *noise)) as others:

@@ -10,7 +10,7 @@ import time
 
 from ..cluster import NODES
 from ..loads import GB, LARGE_BATCHED, command, new_topic, produce, warm_up_records
-from ..machine import await_calm_disk
+from ..machine import await_idle_disk
 from ..options import fixed, scaled
 from ..programs import run
 from ..warm_up import warm_up
@@ -30,7 +30,7 @@ def c1(trial):
         figures[f"C1 {label} MB/s"] = count * 1000 / 1e6 / seconds
         figures[f"C1 {label} CPU-s/GB, all brokers"] = cpu / (count * 1000 / GB)
         cluster.delete(topic)
-        took = steady_latencies(cluster, new_topic(cluster, config, await_calm_disk), scaled(4_000, 100))
+        took = steady_latencies(cluster, new_topic(cluster, config, await_idle_disk), scaled(4_000, 100))
         figures[f"C2 {label} p50 ms"] = took[len(took) // 2] * 1000
         figures[f"C2 {label} p99 ms"] = took[len(took) * 99 // 100] * 1000
     figures["C1 memory MB, all brokers"] = cluster.resident() / 1e6
@@ -48,7 +48,7 @@ def steady_latencies(cluster, topic, count):
 
 
 class Shipper:
-    """A producer that notes when each record was sent, and when it was acknowledged."""
+    """A producer that records when each record was sent, and when it was acknowledged."""
 
     def __init__(self, cluster, topic):
         self.topic, self.acked = topic, []
@@ -60,8 +60,8 @@ class Shipper:
 
     def send(self):
         sent = time.monotonic()
-        note = lambda error, _: error is None and self.acked.append((sent, time.monotonic()))
-        self.producer.produce(self.topic, b"x" * 1000, on_delivery=note)
+        on_delivery = lambda error, _: error is None and self.acked.append((sent, time.monotonic()))
+        self.producer.produce(self.topic, b"x" * 1000, on_delivery=on_delivery)
 
     def wait(self, seconds):
         """Polls for acknowledgements for this many seconds."""
@@ -78,8 +78,8 @@ def c3(trial):
     for label, end in ends.items():
         # A frozen broker is only fenced when its session expires. That is slow, so this case gets fewer runs.
         pauses = []
-        for turn in range(scaled(10 if label == "silent" else 50, fixed(3, 1))):
-            topic = f"failover-{label}-{turn}"
+        for attempt in range(scaled(10 if label == "silent" else 50, fixed(3, 1))):
+            topic = f"failover-{label}-{attempt}"
             cluster.create(topic, cluster.nosync)
             shipper = Shipper(cluster, topic)
             while len(shipper.acked) < 100:

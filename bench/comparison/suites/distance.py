@@ -9,7 +9,7 @@ import functools
 
 from .. import relay
 from ..loads import GB, bench, command, new_name
-from ..machine import await_calm_disk, free_port, level_ground
+from ..machine import await_idle_disk, free_port, level_ground
 from ..options import fixed, scaled
 from ..programs import run
 from ..warm_up import warm_up
@@ -56,7 +56,7 @@ def measure(fetchers, trial):
     steady = ["--size", 1000, "--rate", 1000, "--key", "seq", "--linger", "0ms", "--in-flight", 100, "--idempotent=false"]
     steady += ["--num", scaled(10_000, 200)]
     warm_up(cluster, lambda: produce(cluster, *BULK, "--num", fixed(100_000, 1000)))
-    await_calm_disk()
+    await_idle_disk()
     paced, paced_cpu = produce(cluster, *steady)
     level_ground()
     bulk, bulk_cpu = produce(cluster, *BULK, "--num", scaled(600_000, 1000))

@@ -10,7 +10,7 @@ import time
 
 from ..cgroups import ControlGroup
 from ..loads import bench, command
-from ..machine import await_calm_disk, free_port
+from ..machine import await_idle_disk, free_port
 from ..options import fixed
 from ..programs import ROOT, TARGET, run
 
@@ -52,7 +52,7 @@ def latency(trial):
     load = ["-t", "quiet", "-r", 200, "-s", 1000, "--acks", "all", "-d", f"{fixed(30, 1)}s"]
     p99 = lambda: bench(broker, "produce", *load)["aggregatedPublishLatency99pct"]
     p99()
-    await_calm_disk()
+    await_idle_disk()
     alone = p99()
     attack = subprocess.Popen(["chrt", "--idle", "0", program, broker.address, logins, http, "3600"], stdout=subprocess.PIPE)
     try:

@@ -13,7 +13,7 @@ import sys
 import time
 
 from ..loads import command
-from ..machine import await_calm_disk, free_port
+from ..machine import await_idle_disk, free_port
 from ..options import scaled
 from ..programs import run
 
@@ -56,7 +56,7 @@ def registry(trial):
     broker.create("_schemas", {"cleanup.policy": "compact"})
     file.write_text("".join(map(line, range(1, count + 1))))
     run(*command(broker, "topic", "produce", "_schemas", "--key-delimiter", "|", "--file", file))
-    await_calm_disk()
+    await_idle_disk()
     memory = broker.resident("RssAnon")
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
         load = timed(connection, "GET", f"/schemas/ids/{count}")

@@ -8,7 +8,7 @@ import re
 import tempfile
 
 from ..loads import GB, LARGE_BATCHED, SMALL_BATCHED, consume, new_topic, perform, produce, unbatched, warm_up_records
-from ..machine import await_calm_disk
+from ..machine import await_idle_disk
 from ..options import fixed, scaled
 from ..warm_up import warm_up
 
@@ -65,7 +65,7 @@ def w5(broker):
     ):
         if label == "synced" and config == broker.nosync:
             continue
-        topic = new_topic(broker, config, os.sync if figures else await_calm_disk)
+        topic = new_topic(broker, config, os.sync if figures else await_idle_disk)
         with tempfile.NamedTemporaryFile("r", suffix=".latencies") as file:
             load = ["-P", "-s", 1000, "-c", count, "-a", -1, "-r", rate, "-l", "-A", file.name, "-X", "linger.ms=0"]
             cpu, _, _ = perform(broker, topic, *load)

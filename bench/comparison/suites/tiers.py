@@ -22,7 +22,7 @@ import sys
 import time
 
 from ..loads import GB, bench, command, new_name
-from ..machine import await_calm_disk, level_ground
+from ..machine import await_idle_disk, level_ground
 from ..options import fixed, scaled
 from ..programs import background, run
 from ..store import Store, yield_processors
@@ -65,7 +65,7 @@ class History:
         broker.stop()
         self.puts = self.store.ended("PUT", "remote-segments/")
         self.size = sum(put.size for put in self.puts)
-        self.rate = self.store.own_rate("remote-segments/", piece=8 << 20, readers=16)
+        self.rate = self.store.own_rate("remote-segments/", chunk_bytes=8 << 20, readers=16)
 
     def local_records(self):
         partitions = (self.broker.directory / "data").glob("old-*")
@@ -120,7 +120,7 @@ def catch_up(consumers, trial):
     broker = history.broker.start()  # A new process has an empty cache.
     trial.cleanup.callback(broker.stop)
     live = ["produce", "-t", new_name(), *STEADY]
-    await_calm_disk()
+    await_idle_disk()
     quiet = bench(broker, *live, "--warmup", "1s", "-d", f"{scaled(8, 1)}s")
     memory, began, file = broker.resident("RssAnon"), time.monotonic(), trial.directory / "busy.json"
     with background(*command(broker, "bench", *live, "--warmup", "1s", "-d", "1h", "--json", file)) as producer:
@@ -157,7 +157,7 @@ def backups(trial):
     length = ["--warmup", fixed("2s", "0s"), "-d", f"{scaled(10, 1)}s"]
     for case, settings in cases.items():
         broker = trial.broker(settings, trial.directory / new_name()).start()
-        await_calm_disk()
+        await_idle_disk()
         for kind, flags in (("plain", []), ("transactional", ["--txn-ms", 10])):
             result = bench(broker, "produce", "-t", kind, "-p", PARTITIONS, *STEADY, *length, *flags)
             figures[f"{kind} producer, {case}: p99 ms"] = result[P99]

@@ -47,7 +47,7 @@ class Run:
     def say(self, text):
         print(f"{time.monotonic() - self.began:5.0f} s: {text}", flush=True)
 
-    def note(self, name, value):
+    def record(self, name, value):
         self.figures[name] = value
         self.say(f"{name}: {value:,.2f}")
 
@@ -64,12 +64,12 @@ class Run:
                 done += len(chunk)
                 self.say(f"created {done:,} topics")
         read(self.cluster.nodes, self.topics)
-        self.note("create the topics, s", time.monotonic() - began)
+        self.record("create the topics, s", time.monotonic() - began)
 
     def rest(self):
-        self.meter.await_calm(60)
-        self.note("idle, CPU ms/s per broker", self.meter.rate(fixed(15, 0.2)).cpu * 1e3 / NODES)
-        self.note("idle, MB per broker", self.meter.resident() / 1e6 / NODES)
+        self.meter.await_idle(60)
+        self.record("idle, CPU ms/s per broker", self.meter.rate(fixed(15, 0.2)).cpu * 1e3 / NODES)
+        self.record("idle, MB per broker", self.meter.resident() / 1e6 / NODES)
 
     def fail_over(self, failover):
         """Runs beside the producer. Returns the times at which each phase began and ended."""
@@ -78,37 +78,37 @@ class Run:
         steady, before = time.monotonic(), self.meter.total()
         survivors.idle = survivors.rate(fixed(10, 0.5))
         used = self.meter.total().minus(before)
-        self.note("steady, CPU ms/s per broker", used.cpu / used.seconds * 1e3 / NODES)
+        self.record("steady, CPU ms/s per broker", used.cpu / used.seconds * 1e3 / NODES)
 
         self.say(f"killing broker {failover.id}, which leads {len(failover.led):,} partitions")
         before = survivors.total()
         killed = time.monotonic()
         failover.victim.kill()
         failover.await_leaders()
-        self.note("failover, s until all have a leader", time.monotonic() - killed)
+        self.record("failover, s until all have a leader", time.monotonic() - killed)
         failover.await_shrunk()
         time.sleep(fixed(5, 0.5))
-        self.note("failover, CPU s", max(survivors.cost_since(before).cpu, 0))
+        self.record("failover, CPU s", max(survivors.cost_since(before).cpu, 0))
 
         restarted = time.monotonic()
-        self.note("return, s until it responds", failover.victim.begin(failover.victim.await_answer))
+        self.record("return, s until it responds", failover.victim.begin(failover.victim.await_answer))
         failover.await_whole()
-        self.note("return, s until all ISRs are whole", time.monotonic() - restarted)
+        self.record("return, s until all ISRs are whole", time.monotonic() - restarted)
         time.sleep(fixed(3, 0.5))
-        self.note("at the end, MB per broker", self.meter.resident() / 1e6 / NODES)
+        self.record("at the end, MB per broker", self.meter.resident() / 1e6 / NODES)
         return {"steady": (steady, killed), "failover": (killed, restarted), "return": (restarted, time.monotonic())}
 
-    def note_latencies(self, phases, acked):
+    def record_latencies(self, phases, acked):
         for phase, (began, ended) in phases.items():
             took = sorted(one.done - one.due for one in acked if began <= one.due < ended)
-            self.note(f"{phase}, records/s", sum(began <= one.done < ended for one in acked) / (ended - began))
-            self.note(f"{phase}, p99 ms", took[len(took) * 99 // 100] * 1e3)
-            self.note(f"{phase}, longest ms", took[-1] * 1e3)
+            self.record(f"{phase}, records/s", sum(began <= one.done < ended for one in acked) / (ended - began))
+            self.record(f"{phase}, p99 ms", took[len(took) * 99 // 100] * 1e3)
+            self.record(f"{phase}, longest ms", took[-1] * 1e3)
 
     def verify(self, topics, acked):
         def missing():
             logs = read(self.cluster.nodes, topics)
-            return [one for one in acked if logs[one.topic].get(one.offset) != one.turn]
+            return [one for one in acked if logs[one.topic].get(one.offset) != one.sequence]
 
         if lost := missing():
             # A preferred leader may just have taken over, and its high watermark lags at first.
@@ -116,7 +116,7 @@ class Run:
             lost = missing()
         if lost:
             sys.exit(f"{self.cluster.name} has lost {len(lost):,} acknowledged records, such as {lost[0]}")
-        self.note("acknowledged records, all read back", len(acked))
+        self.record("acknowledged records, all read back", len(acked))
 
 
 def measure(part, busy_max, trial):
@@ -128,7 +128,7 @@ def measure(part, busy_max, trial):
     producer = Producer(trial.cleanup, run.cluster.nodes, busy, fixed(5000, 200))
     phases = run.fail_over(failover)
     acked = producer.finish()
-    run.note_latencies(phases, acked)
+    run.record_latencies(phases, acked)
     run.verify(busy, acked)
     return {f"{name}: {part}, {len(run.topics):,} topics": value for name, value in run.figures.items()}
 

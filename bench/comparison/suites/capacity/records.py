@@ -22,18 +22,18 @@ REQUEST_RECORDS_MAX = 2000
 
 
 class Record(NamedTuple):
-    """`turn` is the number of earlier records for the topic, and is the value. `done` is the time of the acknowledgement."""
+    """`sequence` is the number of earlier records for the topic, and is the value. `done` is the time of the acknowledgement."""
 
     topic: str
-    turn: int
+    sequence: int
     due: float
     done: float = 0
     offset: int = -1
 
 
 @functools.cache
-def batch(turn):
-    return wire.data(wire.batch(b"%0*d" % (VALUE_BYTES, turn)))
+def batch(sequence):
+    return wire.data(wire.batch(b"%0*d" % (VALUE_BYTES, sequence)))
 
 
 class Producer:
@@ -104,7 +104,7 @@ class Producer:
 
     def produce(self, connection, records):
         """Sends the records (Produce v3), and removes those that are acknowledged."""
-        each = [wire.text(topic) + struct.pack(">ii", 1, 0) + batch(record.turn) for topic, record in records.items()]
+        each = [wire.text(topic) + struct.pack(">ii", 1, 0) + batch(record.sequence) for topic, record in records.items()]
         answer = wire.ask(connection, wire.PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) + array(each))
         done = time.monotonic()
         for _ in range(answer.int32()):
@@ -130,7 +130,7 @@ class Producer:
 
 
 def read(nodes, topics):
-    """Reads each topic from its leader, and waits for those that are not ready. Returns the turn at each offset, by topic."""
+    """Reads each topic from its leader, and waits for those that are not ready. Returns the sequence at each offset, by topic."""
     logs = {topic: {} for topic in topics}
     end = time.monotonic() + PATIENCE_SECONDS
     for chunk in leaders.chunks(topics):

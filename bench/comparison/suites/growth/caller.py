@@ -70,7 +70,7 @@ class Caller:
         def attempt():
             before = time.clock_gettime(self.clock)
             answer = wire.ask(self.connection, key, version, body)
-            cost = self.await_calm() - before
+            cost = self.await_idle() - before
             answer.bytes(len(tags))
             skip(answer, path, is_flexible)
             found = answer.int16()
@@ -82,12 +82,12 @@ class Caller:
             return answer
 
         self.keys.add(key)
-        return requests.patiently(attempt)
+        return requests.with_retries(attempt)
 
     def call_flexible(self, *arguments):
         return self.call(*arguments, is_flexible=True)
 
-    def await_calm(self):
+    def await_idle(self):
         """Waits for the work that goes on after a response, and returns the CPU time so far."""
         used = time.clock_gettime(self.clock)
         for _ in range(PAUSES_MAX):

@@ -38,7 +38,7 @@ class Acls(Dimension):
 
     def init_producer_id(self):
         # Kafka refuses while it waits for its next block of ids.
-        requests.patiently(lambda: requests.new_producer_ids(self.connection, 1))
+        requests.with_retries(lambda: requests.new_producer_ids(self.connection, 1))
 
     probes = [
         probes.produce,
@@ -70,5 +70,5 @@ class ProducerIds(Dimension):
 
     def add(self, numbers):
         for chunk in requests.chunks(numbers):
-            ids = requests.patiently(lambda: requests.new_producer_ids(self.connection, len(chunk)))
+            ids = requests.with_retries(lambda: requests.new_producer_ids(self.connection, len(chunk)))
             requests.produce(self.connection, BUSY, [wire.batch(b"x", producer=one) for one in ids])

@@ -10,7 +10,7 @@ from .meter import Meter
 
 
 def failover(state):
-    """Measures the other brokers after the active controller is killed, until they are calm. List it last: it leaves a cold broker."""
+    """Measures the other brokers after the active controller is killed, until they are idle. List it last: it leaves a cold broker."""
     failure = leaders.Failover(state.cluster, state.topics)
     meter = Meter(failure.survivors)
     meter.calibrate()
@@ -18,13 +18,13 @@ def failover(state):
     failure.victim.kill()
     failure.await_leaders()
     failure.await_shrunk()
-    meter.await_calm()
+    meter.await_idle()
     cost = meter.cost_since(before)
     failure.victim.start()
     failure.await_whole()
     # The next size must find the leaders evenly spread.
     leaders.elect_preferred(failure.survivors[0])
-    state.meter.await_calm()
+    state.meter.await_idle()
     state.connect(state.cluster.leader(BUSY))
     return {"a failover, CPU ms": cost.cpu * 1e3}
 
@@ -82,7 +82,7 @@ class Brokers(Dimension):
             node = self.node(number)
             node.settings |= {"node.id": number, "process.roles": "broker", "listeners": f"PLAINTEXT://{node.address}"}
             self.nodes.append(node.start())
-        requests.patiently(self.check_brokers)
+        requests.with_retries(self.check_brokers)
 
     def node(self, number):
         node = BROKERS[self.trial.name](self.trial.directory / str(number), voters=self.voters)

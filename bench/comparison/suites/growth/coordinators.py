@@ -32,7 +32,7 @@ class Groups(Dimension):
     def add(self, numbers):
         wire.await_coordinator(self.broker.port, "group-0")
         for chunk in requests.chunks(numbers):
-            requests.patiently(lambda: requests.commit(self.connection, [f"group-{number}" for number in chunk], BUSY, 0))
+            requests.with_retries(lambda: requests.commit(self.connection, [f"group-{number}" for number in chunk], BUSY, 0))
 
 
 class Members(Dimension):
@@ -49,7 +49,7 @@ class Members(Dimension):
 
     def add(self, numbers):
         requests.create_partitions(self.connection, "load", 2 * numbers.stop)
-        requests.patiently(lambda: self.check_partitions(2 * numbers.stop))
+        requests.with_retries(lambda: self.check_partitions(2 * numbers.stop))
 
     def check_partitions(self, wanted):
         if requests.metadata(self.connection, "load")[1] < wanted:
@@ -61,7 +61,7 @@ class Members(Dimension):
         self.members = [Member(self.broker.port, group, number) for number in range(self.size)]
         for member in self.members:
             self.trial.cleanup.enter_context(member.connection)
-        requests.patiently(self.beat_all)
+        requests.with_retries(self.beat_all)
 
     def beat_all(self):
         """Sends one round of heartbeats. Each member acknowledges a new assignment at once, as real clients do."""
@@ -100,12 +100,12 @@ class ShareGroups(Dimension):
 
     def join(self, groups):
         # All groups join before any waits for its assignment, so that their waits overlap.
-        joined = {group: requests.patiently(lambda: self.beat(group)) for group in groups}
+        joined = {group: requests.with_retries(lambda: self.beat(group)) for group in groups}
         for group, topic_id in joined.items():
-            topic_id = topic_id or requests.patiently(lambda: self.assigned(group))
+            topic_id = topic_id or requests.with_retries(lambda: self.assigned(group))
             # Kafka ties a share session to its connection.
             connection = self.trial.cleanup.enter_context(wire.connect(self.broker.port))
-            requests.patiently(lambda: requests.share_fetch(connection, group, self.member, topic_id))
+            requests.with_retries(lambda: requests.share_fetch(connection, group, self.member, topic_id))
 
     def beat(self, group="queue-0"):
         """Sends a heartbeat, and returns the topic's id if the response assigns it."""

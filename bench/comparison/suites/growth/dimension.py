@@ -37,7 +37,7 @@ class Dimension:
         if probes.start in self.probes:
             # A restarted broker has another footprint than a new one, so all sizes must have a restarted one.
             self.restart()
-        self.meter.await_calm(15)
+        self.meter.await_idle(15)
         self.empty_resident = self.meter.resident()
 
     @classmethod
@@ -86,7 +86,7 @@ class Dimension:
         """Connects to the leader of the busy topic, and waits until it takes records."""
         self.broker = leader
         self.connection = self.trial.cleanup.enter_context(wire.connect(leader.port, requests.PATIENCE_SECONDS))
-        requests.patiently(self.produce)
+        requests.with_retries(self.produce)
 
     def restart(self):
         self.broker.stop()

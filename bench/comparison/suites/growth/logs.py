@@ -13,7 +13,7 @@ def create_written(state, topics, acks=1):
     """Creates topics, and writes one record to each, which shows that its log is open."""
     requests.create_topics(state.connection, topics)
     for topic in topics:
-        requests.patiently(lambda: requests.produce(state.connection, topic, [RECORD], acks))
+        requests.with_retries(lambda: requests.produce(state.connection, topic, [RECORD], acks))
 
 
 def set_retention(state):
@@ -57,7 +57,7 @@ class DeletedTopics(Dimension):
             create_written(self, topics)
             requests.delete_topics(self.connection, topics)
         # The logs move into the trash one by one, long after the response.
-        self.meter.await_calm(300, window=3)
+        self.meter.await_idle(300, window=3)
 
 
 class Segments(Dimension):
@@ -79,7 +79,7 @@ class Segments(Dimension):
     def add(self, numbers):
         for number in numbers:
             batch = wire.batch(b"x", now=1_700_000_000_000 + number * 120_000)
-            requests.patiently(lambda: requests.produce(self.connection, "long", [batch]))
+            requests.with_retries(lambda: requests.produce(self.connection, "long", [batch]))
         found = len(list((self.broker.settings["log.dirs"] / "long-0").glob("*.log")))
         if found < numbers.stop:
             sys.exit(f"{self.broker.name} has {found} segments instead of {numbers.stop}")

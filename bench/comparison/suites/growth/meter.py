@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from ...options import fixed
 
-# Brokers are calm once they use no more than this share of a processor beyond their idle cost.
-CALM_SHARE = 0.05
+# Brokers are idle once they use no more than this share of a processor beyond their idle cost.
+IDLE_SHARE = 0.05
 
 
 class Usage(NamedTuple):
@@ -82,10 +82,10 @@ class Meter:
         used = self.total().minus(before)
         return used.minus(self.idle.times(used.seconds))
 
-    def await_calm(self, limit=120, window=0.2):
+    def await_idle(self, limit=120, window=0.2):
         """Waits for the work that goes on after a response, but no longer than `limit` seconds."""
         end = time.monotonic() + fixed(limit, 0)
-        while self.rate(fixed(window, 0.02)).cpu > self.idle.cpu + CALM_SHARE and time.monotonic() < end:
+        while self.rate(fixed(window, 0.02)).cpu > self.idle.cpu + IDLE_SHARE and time.monotonic() < end:
             pass
 
     def is_syncing(self):
@@ -112,6 +112,6 @@ class Meter:
 
     def calibrate(self):
         """Measures the idle cost. Each sample is as long as the wait of a follower's fetch."""
-        # The idle cost may have grown by more than a calm broker's share, so this wait is short.
-        self.await_calm(15)
+        # The idle cost may have grown by more than an idle broker's share, so this wait is short.
+        self.await_idle(15)
         self.idle = typical(self.rate(fixed(0.5, 0.02)) for _ in range(3))

@@ -52,7 +52,7 @@ def change(name, make, times=5):
     def once(state):
         before = state.meter.total()
         make(state)
-        state.meter.await_calm()
+        state.meter.await_idle()
         return state.meter.cost_since(before)
 
     def probe(state):
@@ -78,10 +78,10 @@ def scrape(state):
 
 
 def start(state):
-    """Measures a start after a clean stop, until the broker takes records and is calm. List it last: it leaves a cold broker."""
+    """Measures a start after a clean stop, until the broker takes records and is idle. List it last: it leaves a cold broker."""
     state.meter.calibrate()
     state.restart()
-    state.meter.await_calm()
+    state.meter.await_idle()
     used = state.meter.total()
     return {"a start, CPU ms": used.cpu * 1e3, "a start, KB read": used.read / 1e3}
 

@@ -18,7 +18,7 @@ CHUNK = 100
 
 
 class NotReady(Exception):
-    """A refusal that ends the run, unless the caller waits with `patiently`."""
+    """A refusal that ends the run, unless the caller uses `with_retries`."""
 
 
 def check(error, what):
@@ -27,7 +27,7 @@ def check(error, what):
     wire.check(error, what)
 
 
-def patiently(send):
+def with_retries(send):
     """Repeats `send` until the broker is ready for it, and returns its result."""
     end = time.monotonic() + PATIENCE_SECONDS
     while True:

@@ -7,7 +7,7 @@ import time
 
 from ...cgroups import LimitedDisk
 from ...loads import bench, command
-from ...machine import await_calm_disk
+from ...machine import await_idle_disk
 from ...options import fixed, given
 from ...programs import background, java, run
 from ...warm_up import warm_up
@@ -24,7 +24,7 @@ def group_sizes():
 def fill(broker, records):
     """Writes a backlog in batches of 16 KiB, as Java's producer does."""
     bench(broker, "produce", "-t", "jobs", "-p", 1, "-n", fixed(records, 5000), "-s", SIZE, "--acks", 1, "--batch", "16KiB")
-    await_calm_disk()
+    await_idle_disk()
 
 
 def drain(broker, name, *arguments):

@@ -63,17 +63,17 @@ class Workers:
             process.stdin.close()
 
     def until(self, is_met, seconds):
-        """Notes what the workers print until a condition is met. Returns False if that takes longer than `seconds`."""
+        """Records what the workers print until a condition is met. Returns False if that takes longer than `seconds`."""
         end = time.monotonic() + seconds
         while not is_met():
             if time.monotonic() > end:
                 return False
             time.sleep(0.01)
             for output in select.select([process.stdout for process in self.processes], [], [], 0)[0]:
-                self.note(output.read(1 << 16).decode() or sys.exit("a worker has ended"))
+                self.record(output.read(1 << 16).decode() or sys.exit("a worker has ended"))
         return True
 
-    def note(self, lines):
+    def record(self, lines):
         for event, time_ms, _, worker, job in map(str.split, lines.splitlines()):
             getattr(self, event).append(Event(int(time_ms) / 1000, int(worker.split("-")[0]), job))
 
@@ -91,7 +91,7 @@ class Workers:
         process = next(process for process in self.processes if process.pid == pid)
         self.processes.remove(process)
         process.kill()
-        self.note(process.stdout.readall().decode())
+        self.record(process.stdout.readall().decode())
 
     def stop(self):
         for process in self.processes:

@@ -9,7 +9,7 @@
 //!    neither before nor after. Topics are created, and lose replicas, after that.
 //! 3. Quotas and ACLs are created before their users can log in.
 //! 4. Topics, users and ACLs are deleted. ACLs are deleted last, since the other deletions may need
-//! them.
+//!    them.
 //! 5. The caller's own password changes, after which it could not open another connection.
 
 use std::collections::{BTreeMap, BTreeSet};
