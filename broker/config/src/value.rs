@@ -1,9 +1,9 @@
 //! Typed configuration values.
 //!
 //! Kafka gives every key one of nine types, and DescribeConfigs reports it. A Rust type for
-//! configuration values implements
-//! [`Value`]: it names its [`Kind`] and parses text as Kafka does (trimmed, `true` and `FALSE` in any case, lists split at
-//! commas). Parse errors are sentences for the operator.
+//! configuration values implements [`Value`]: it names its [`Kind`] and parses text as Kafka does
+//! (trimmed, `true` and `FALSE` in any case, lists split at commas). Parse errors are sentences for
+//! the operator.
 //!
 //! In Kafka, a duration is a number whose unit is part of the key's name. [`Ms`] and the like parse
 //! it into a [`Duration`], and [`Count`] parses a size into a `usize`, so that the rest of the

@@ -1,5 +1,5 @@
-// Brings a page of records to life: it continues the search, follows new records, zooms, and filters by a click.
-// The broker renders and escapes all HTML.
+// The script of the records page: it continues the search, follows new records, zooms, and filters
+// by a click. The broker renders and escapes all HTML.
 "use strict";
 
 const results = document.querySelector(".results");
@@ -8,7 +8,8 @@ const table = find("table");
 const found = table.tBodies[0];
 const columns = results.dataset.columns.split(",").filter((name) => name !== "-");
 
-// A longer URL would be rejected. Above this length the positions are omitted, and each stream begins at the end that it finds.
+// A longer URL would be rejected. Above this length the positions are omitted, and each stream
+// begins at the end that it finds.
 const POSITIONS_MAX = 16000;
 const positions = (text) => (text.length <= POSITIONS_MAX ? text : "");
 
@@ -32,7 +33,8 @@ function setText(element, text) {
 
 // ---- The search
 
-// The number of running searches. The next page can be loaded while the matches are still being counted.
+// The number of running searches. The next page can be loaded while the matches are still being
+// counted.
 let searches = 0;
 
 // Yields the lines of a response, parsed as JSON.
@@ -70,7 +72,8 @@ function showNext(at) {
   if (at) next.href = address("records", { at });
 }
 
-// Streams a search, and passes each update to `show`. Closing the page aborts the request, and the broker then stops.
+// Streams a search, and passes each update to `show`. Closing the page aborts the request, and the
+// broker then stops.
 async function search(changes, show) {
   const [progress, cancel, summary] = ["progress", "[data-cancel]", ".summary"].map(find);
   const request = new AbortController();
@@ -138,7 +141,8 @@ async function loadMore(event) {
 
 // ---- The histogram
 
-// Zooms to a bar on a click or on Enter, and to several bars when the pointer is dragged across them.
+// Zooms to a bar on a click or on Enter, and to several bars when the pointer is dragged across
+// them.
 function offerZoom(chart) {
   let first = null;
   const bars = () => [...chart.querySelectorAll("g")];
@@ -174,7 +178,8 @@ function offerFilter(element, field, value) {
   Object.assign(element, { role: "button", tabIndex: 0, ariaHasPopup: "dialog" });
 }
 
-// Makes the values of a row clickable: those in its columns and, once it is expanded, its JSON fields and its headers.
+// Makes the values of a row clickable: those in its columns and, once it is expanded, its JSON
+// fields and its headers.
 function offerFilters(row) {
   row.querySelectorAll("td.field").forEach((cell, at) => {
     if (cell.firstElementChild?.matches("span")) offerFilter(cell.firstElementChild, columns[at], cell.textContent);
@@ -223,11 +228,13 @@ function openChoices(element) {
 
 // ---- The tail
 
-// Producers send their batches at different moments, so a record can arrive this much later than a newer one.
+// Producers send their batches at different moments, so a record can arrive this much later than a
+// newer one.
 const LATE_MAX_MS = 2000;
 const timeOf = (row) => Date.parse(`${row.cells[0].textContent.replace(" ", "T")}Z`);
 
-// Adds a row at the top, but below those that are slightly newer. A record with a wrong time thus neither hides nor stays at the top.
+// Adds a row at the top, but below those that are slightly newer. A record with a wrong time thus
+// neither hides nor stays at the top.
 function insertByTime(body, row) {
   const isSlightlyNewer = (other) => timeOf(other) > timeOf(row) && timeOf(other) <= timeOf(row) + LATE_MAX_MS;
   body.insertBefore(row, [...body.rows].find((other) => !isSlightlyNewer(other)) ?? null);
@@ -279,7 +286,8 @@ function follow(button) {
     };
   };
 
-  // A hidden page releases its connection: a browser allows only six per broker, across all of its pages.
+  // A hidden page releases its connection: a browser allows only six per broker, across all of its
+  // pages.
   document.addEventListener("visibilitychange", () => {
     if (document.hidden && source) {
       stop("paused in the background");

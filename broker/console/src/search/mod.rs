@@ -1,9 +1,9 @@
 //! A search for records (docs/decisions/search.md).
 //!
 //! ```text
-//! Search ─► Scan ─► Window   some offsets of one partition: fetched on the network threads, and matched on `Workers`
-//!            ├────► Page     the first matches, merged by timestamp
-//!            └────► Tally    the number of records and matches, and their `Histogram`
+//! Search ─► Scan ─► Window       some offsets of one partition, which `Workers` match
+//!            ├────► Page         the first matches, merged by timestamp
+//!            └────► SearchStats  the number of records and matches, and their `Histogram`
 //! ```
 //!
 //! A scan advances only while its owner waits for it, and holds no fetched data in between.

@@ -33,9 +33,9 @@ const TOPIC_ID: Uuid = Uuid::from_u128(500);
 fn read(files: &[(&str, &[u8])]) -> Result<KafkaMetadata, Problem> {
     let disk = MemDisk::new();
     let dir = Path::new("/metadata");
-    disk.create_dir(dir).expect("room");
+    disk.create_dir(dir).expect("the disk has space");
     for (name, bytes) in files {
-        write_file(&disk.any(), &dir.join(name), bytes).expect("room");
+        write_file(&disk.any(), &dir.join(name), bytes).expect("the disk has space");
     }
     read_dir(&disk.any(), dir).map_err(|error| error.problem)
 }

@@ -69,7 +69,7 @@ fn a_full_address_leaves_room_for_others() {
     let mut create = |index| change(&mut store, greedy, ephemeral(&format!("/{index}"), 60_000));
     let refusal = (0..40).find_map(|index| create(index).err());
     assert!(matches!(refusal, Some(Failure::Refused(Code::BadArguments, _))), "{refusal:?}");
-    change(&mut store, other, ephemeral("/other", 60_000)).expect("room for another address");
+    change(&mut store, other, ephemeral("/other", 60_000)).expect("space for another address");
 }
 
 #[test]
@@ -84,10 +84,10 @@ fn a_full_tree_has_room_for_an_address_that_stores_little() {
     assert!(change(&mut store, greedy[4], ephemeral("/more", 1000)).is_err());
 
     let other = open(&mut store, "f");
-    change(&mut store, other, ephemeral("/other", 60_000)).expect("room in the reserve");
+    change(&mut store, other, ephemeral("/other", 60_000)).expect("space in the reserve");
     assert!(change(&mut store, other, ephemeral("/more", 60_000)).is_err());
     let same_size = Change::SetData { path: "/1-40".to_owned(), data: None, version: -1 };
-    change(&mut store, greedy[0], same_size).expect("a change that needs no room");
+    change(&mut store, greedy[0], same_size).expect("a change that needs no space");
 }
 
 #[test]

@@ -24,8 +24,8 @@ pub(super) struct Options {
 
 pub(super) fn dump(path: &Path, options: &Options, printer: &mut Printer<'_>) -> io::Result<()> {
     let mut file = segment_file(path, options.bytes_max)?;
-    while let Some(piece) = file.next()? {
-        match piece {
+    while let Some(segment_item) = file.next()? {
+        match segment_item {
             ScanItem::Batch { position, batch } => print(position, &batch, options, printer)?,
             ScanItem::Zeros { length } => printer.item(
                 "free",

@@ -64,8 +64,8 @@ pub(super) fn scan(
     let mut scan = Scan { state, ..Scan::default() };
     let dir = path.parent().unwrap_or(path);
     let mut retries = if newest { RETRIES } else { 0 };
-    while let Some(piece) = file.next()? {
-        let place = match &piece {
+    while let Some(segment_item) = file.next()? {
+        let place = match &segment_item {
             ScanItem::Batch { position, batch } => batch.verify_crc().err().map(|_| *position),
             ScanItem::Damage { position, .. } => Some(*position),
             ScanItem::Zeros { .. } => None,
@@ -76,7 +76,7 @@ pub(super) fn scan(
             file.rewind(position);
             continue;
         }
-        match piece {
+        match segment_item {
             ScanItem::Batch { position, batch } => {
                 scan.batch(path, base, position, &batch);
                 progress.add(batch.size_in_bytes() as u64, dir);
