@@ -1,4 +1,4 @@
-//! A broker: the parts of a running node, which all its tasks share.
+//! A broker: the parts of a running node, for the request handlers and the lifecycle.
 
 use std::sync::{Arc, OnceLock};
 
@@ -32,10 +32,11 @@ use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::schemas::SchemaLog;
 use crate::telemetry::Metrics;
 
-/// The least memory for other nodes, in bytes. They get half as much as the clients otherwise.
+/// The minimum memory for the requests of other nodes, in bytes. Above it, they get half as much as
+/// the clients.
 const INTER_BROKER_BYTES_MIN: usize = 64 << 20;
 
-/// A running broker, as shared by all its tasks.
+/// A running broker, with one field for each of its parts. No part refers back to it.
 #[derive(Debug)]
 pub struct Broker {
     pub(crate) node: Arc<NodeContext>,
@@ -196,7 +197,7 @@ impl Broker {
         &self.memory_pools
     }
 
-    /// Returns the scheduler in which the connections of all clients take turns.
+    /// Returns the scheduler that gives time slices to the connections of all clients.
     pub fn scheduler(&self) -> &Arc<FairScheduler> {
         &self.scheduler
     }

@@ -37,8 +37,8 @@ use crate::scheduling::throttle::Throttle;
 use crate::scheduling::{FairScheduler, MemoryPools};
 use crate::telemetry::Metrics;
 
-/// The budget of the clients that have not logged in, in bytes. Most logins are too small to be
-/// charged.
+/// The budget of the clients that have not logged in, in bytes. Most logins are too small to need a
+/// reservation.
 const LOGINS_BYTES: usize = 4 << 20;
 
 /// The budget of the controller listeners, in bytes.

@@ -219,7 +219,7 @@ impl Node {
         broker.node.peers.start(&tasks);
         access::start(&broker.access, &broker.partitions, &tasks);
         tasks.spawn_restartable(
-            "the sweep of fetch sessions",
+            "the eviction of fetch sessions",
             broker,
             RecordResources::evict_sessions,
         );

@@ -168,7 +168,8 @@ impl Reconciler {
             self.queue(id, log_dir, task);
         }
         self.disk_tasks.not_checkpointed.remove(id);
-        // The next plan no longer sees the partition. If the removal fails, `retry_tasks` repeats it.
+        // The next plan no longer sees the partition. If the removal fails, `retry_tasks` repeats
+        // it.
         if let Some(topic) = self.local.topics.get_mut(&id.topic) {
             topic.partitions.remove(&id.partition);
             if topic.partitions.is_empty() {

@@ -84,15 +84,21 @@ fn only_a_login_that_hashes_a_password_is_slow() {
 #[test]
 fn login_steps_out_of_order_are_rejected() {
     let mut login = pending();
-    let nobody = Image::default();
-    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
+    let no_users = Image::default();
+    assert_eq!(
+        login.evaluate(b"\0ada\0hers", context(&no_users)),
+        Err(ErrorCode::IllegalSaslState)
+    );
     let other = login.choose("SCRAM-SHA-512", Framing::Requests);
     assert_eq!(other, Err(ErrorCode::UnsupportedSaslMechanism));
     assert_eq!(login.choose("PLAIN", Framing::Bare), Ok(()));
     assert!(login.expects_bare_token());
     assert_eq!(login.choose("PLAIN", Framing::Bare), Err(ErrorCode::IllegalSaslState));
-    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Ok(Bytes::new()));
-    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
+    assert_eq!(login.evaluate(b"\0ada\0hers", context(&no_users)), Ok(Bytes::new()));
+    assert_eq!(
+        login.evaluate(b"\0ada\0hers", context(&no_users)),
+        Err(ErrorCode::IllegalSaslState)
+    );
     assert!(login.is_accepted() && !login.expects_bare_token());
     assert_eq!(
         Login::NotRequired.choose("PLAIN", Framing::Requests),
