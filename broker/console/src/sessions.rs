@@ -3,7 +3,7 @@
 //! The console is a Kafka client. It connects to the inter-broker listeners with the broker's
 //! credentials, and switches each connection to the user's principal and address before it uses
 //! it. ACLs, quotas and the audit log therefore apply as they do to any client
-//! (docs/decisions/console-acts-as-the-user.md). Without an authorizer, users have no principal,
+//! (docs/decisions/console.md). Without an authorizer, users have no principal,
 //! and the connections stay the broker's.
 
 use std::collections::VecDeque;

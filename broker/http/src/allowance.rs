@@ -1,5 +1,5 @@
 //! An allowance: the part of a tenant's memory pool that its HTTP requests may use
-//! (docs/decisions/http-port.md).
+//! (docs/decisions/console.md).
 //!
 //! The console sends its own requests to the brokers as that tenant. It therefore never waits for
 //! memory, which only those requests could free, and it reserves no more than stored state may, so

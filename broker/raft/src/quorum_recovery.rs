@@ -3,7 +3,7 @@
 //!
 //! Raft needs a majority to change its voters, so the change is written directly to the journal, as
 //! an entry of a new term. This gives up Raft's guarantee: entries that only the lost voters had
-//! are gone. `docs/decisions/quorum-recovery.md` has the reasons.
+//! are gone. `docs/decisions/quorum.md` has the reasons.
 //!
 //! No other member may keep its disk, because it may have acted on those entries. A recovery is
 //! therefore limited to clusters in which the loss of the majority leaves a single node, and the

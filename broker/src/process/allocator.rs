@@ -2,7 +2,7 @@
 //!
 //! The allocator keeps freed memory for a second, because reusing it avoids page faults. Under a
 //! flood of large requests, that is more than the memory pools hold, and exceeds the limit of a
-//! small container (docs/decisions/memory-pools.md).
+//! small container (docs/internals/memory-pools.md).
 
 use std::ffi::c_int;
 use std::fs::File;

@@ -20,7 +20,7 @@
 //!
 //! All records are read, even compressed ones, as in Kafka: an invalid record in a batch with a
 //! valid CRC would permanently stop every consumer of the partition at that offset.
-//! `docs/decisions/every-record-is-walked.md` has measurements. As in Kafka, validation corrects a
+//! `docs/decisions/validation.md` has measurements. As in Kafka, validation corrects a
 //! wrong max timestamp in the header, and wrong offsets within the batch, instead of rejecting the
 //! batch.
 //!

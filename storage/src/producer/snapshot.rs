@@ -22,7 +22,7 @@
 //! a client that retries an earlier one then gets an out-of-order error. We write a row for each of
 //! the last five batches, oldest first. When Kafka reads such a file, a later row replaces an
 //! earlier one with the same ID, so Kafka ends up with the row that it would have written itself.
-//! Sapwood keeps all rows. (`docs/decisions/producer-snapshots.md`)
+//! Sapwood keeps all rows. (`docs/decisions/kafka-formats.md`)
 //!
 //! The CRC and the exact length protect the file's integrity. If a snapshot is damaged, nothing is
 //! lost: the caller takes the next older one, and reads more of the log.

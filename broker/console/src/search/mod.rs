@@ -1,4 +1,4 @@
-//! A search for records (docs/decisions/search.md).
+//! A search for records (docs/decisions/console.md).
 //!
 //! ```text
 //! Search ─► Scan ─► Window       some offsets of one partition, which `Workers` match

@@ -46,7 +46,7 @@ pub struct GroupConfig {
     pub commit_timeout: Duration,
     /// True if commits store the topic id, as in Kafka 4.3. This is off by default, because
     /// monitoring tools from before 2025 (including Debian's Burrow) cannot read that record
-    /// layout; see `docs/decisions/offset-records.md`.
+    /// layout; see `docs/decisions/kafka-formats.md`.
     pub offset_topic_ids: bool,
     /// The `max.message.bytes` of the offsets topic: the largest record, and the largest batch,
     /// that it accepts.

@@ -1,5 +1,5 @@
 //! The objects that are missing from the store, or damaged there
-//! (docs/decisions/damaged-objects.md).
+//! (docs/internals/damaged-objects.md).
 
 use std::cmp::Ordering;
 

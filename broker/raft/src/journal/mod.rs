@@ -3,7 +3,7 @@
 //! An append-only sequence of [`JournalRecord`]s in one directory, divided into segments.
 //! All of Raft's persistent state is in records, including votes and truncations: one file is
 //! written and synced, in one order, and nothing is changed in place.
-//! (`docs/decisions/raft-journal.md` explains why it is not a partition's log.)
+//! (`docs/decisions/quorum.md` explains why it is not a partition's log.)
 //!
 //! ```text
 //! __cluster_metadata-0/00000000000000000000.journal    head, vote, entry, entry, …

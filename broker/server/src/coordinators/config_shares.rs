@@ -1,5 +1,5 @@
 //! Divides the capacity for group configurations fairly among tenants
-//! (docs/decisions/abandoned-state.md).
+//! (docs/internals/stored-state.md).
 //!
 //! The controller limits the total, but the metadata names no owner. So each broker counts what a
 //! tenant has added through it, and lets the tenant hold only as much as is still free.

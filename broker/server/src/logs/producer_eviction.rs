@@ -1,5 +1,5 @@
 //! Evicts the least recently used producer ids of a tenant that is short of memory
-//! (docs/decisions/abandoned-state.md).
+//! (docs/internals/stored-state.md).
 //!
 //! An evicted producer is like an expired one: its next batch may have any sequence (KIP-360). Only
 //! a retry of its last batches would no longer be recognized, so the ids that may still retry are

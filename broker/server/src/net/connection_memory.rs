@@ -1,5 +1,5 @@
 //! The memory that one connection holds, and its reservations in the tenant's memory pool
-//! (docs/decisions/memory-pools.md).
+//! (docs/internals/memory-pools.md).
 //!
 //! A connection with earlier requests in progress grows only while its tenant has headroom, and
 //! otherwise waits for these requests. They never depend on later ones, so pipelining cannot

@@ -1,5 +1,5 @@
 //! Memory pools: the memory that each tenant keeps alive, within one budget for the broker
-//! (docs/decisions/memory-pools.md).
+//! (docs/internals/memory-pools.md).
 //!
 //! Everything that a client keeps alive holds a [`Reservation`], which is released when it is
 //! dropped. Admission uses a dynamic threshold: a tenant may hold as much as is still free

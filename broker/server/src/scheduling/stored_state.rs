@@ -1,5 +1,5 @@
 //! Stored state: groups, transactional ids and producers. Logs keep it, so it outlives its clients
-//! (docs/decisions/abandoned-state.md).
+//! (docs/internals/stored-state.md).
 //!
 //! Unlike a request, such state is not released when another tenant needs headroom. So the budget
 //! is partitioned statically: a tenant gets a fixed half, which one other tenant cannot shrink.

@@ -158,7 +158,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
     },
 ];
 
-/// The faults of docs/decisions/damaged-objects.md.
+/// The faults of docs/internals/damaged-objects.md.
 pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
     Mutation {
         description: "records leave the disk before their remote segment is read back (was a real bug)",

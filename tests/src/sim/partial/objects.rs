@@ -1,5 +1,5 @@
 //! The store loses, empties and corrupts objects, and fails pages of its listings
-//! (docs/decisions/damaged-objects.md).
+//! (docs/internals/damaged-objects.md).
 //!
 //! 1. No record is lost while one intact copy exists, on a disk or in the store.
 //! 2. Once a garbage collection has passed, a backup is shown as good if and only if all its

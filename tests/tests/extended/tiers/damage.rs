@@ -1,4 +1,4 @@
-//! Objects that vanish or change, and the advice about them (docs/decisions/damaged-objects.md).
+//! Objects that vanish or change, and the advice about them (docs/internals/damaged-objects.md).
 
 use std::fs;
 

@@ -9,7 +9,7 @@
 //! different broker and the client's metadata does not apply here.
 //!
 //! The web console adds a tagged field with which a super user's connection continues as another
-//! user (docs/decisions/console-acts-as-the-user.md).
+//! user (docs/decisions/console.md).
 
 use engine::metadata::KNOWN_FEATURES;
 use protocol::ApiKey;

@@ -1,5 +1,5 @@
 //! Checks of the objects in the store, and reports of their damage
-//! (docs/decisions/damaged-objects.md).
+//! (docs/internals/damaged-objects.md).
 
 use std::time::Duration;
 

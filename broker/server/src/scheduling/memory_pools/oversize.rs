@@ -1,4 +1,4 @@
-//! Permits for responses that exceed the headroom of their tenant (docs/decisions/memory-pools.md).
+//! Permits for responses that exceed the headroom of their tenant (docs/internals/memory-pools.md).
 //!
 //! A fetch must return its first batch at any size. If that does not fit, the fetch waits for a
 //! permit before it builds the response, and its connection keeps the permit until the response is
