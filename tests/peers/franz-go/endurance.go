@@ -40,7 +40,7 @@ func (d *diary) read() (sum int64) {
 	return sum
 }
 
-// take notes a record. Records may be delivered again, but none may be skipped.
+// take registers a record. Records may be delivered again, but none may be skipped.
 func (d *diary) take(r *kgo.Record) {
 	d.Lock()
 	defer d.Unlock()

@@ -38,7 +38,7 @@ func serve(bootstrap, topic, groupID, directory string) {
 	client.Close()
 }
 
-// consumeOnce notes the records that have arrived, and commits them before it allows a rebalance.
+// consumeOnce registers the records that have arrived, and commits them before it allows a rebalance.
 func consumeOnce(client *kgo.Client, consumed *os.File) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()

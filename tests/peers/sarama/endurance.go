@@ -43,7 +43,7 @@ func (d *diary) read() (sum int64) {
 func (*diary) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (*diary) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim notes each record. Records may be delivered again, but none may be skipped.
+// ConsumeClaim registers each record. Records may be delivered again, but none may be skipped.
 func (d *diary) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for message := range claim.Messages() {
 		d.Lock()

@@ -21,7 +21,7 @@ fn bench(broker: &Sapwood, dir: &Path, arguments: &[&str]) -> CmdOutput {
     CmdOutput::by(command).expect("sapwood runs")
 }
 
-fn stage() -> (Sapwood, TempDir) {
+fn setup() -> (Sapwood, TempDir) {
     (Sapwood::start().expect("a broker"), TempDir::new().expect("a directory"))
 }
 
@@ -32,7 +32,7 @@ fn result(dir: &Path, name: &str) -> Value {
 
 #[test]
 fn records_written_with_verify_are_read_back_without_loss() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let made = ["produce", "-t", "t", "-p", "3", "-n", "5000", "-s", "100", "-c", "2", "--verify"];
     let keys = ["--key", "random:50", "--headers", "2", "-z", "lz4", "--json", "w.json"];
     let printed = bench(&broker, dir.path(), &[&made[..], &keys].concat());
@@ -56,7 +56,7 @@ fn records_written_with_verify_are_read_back_without_loss() {
 
 #[test]
 fn a_queue_is_drained_by_all_members_and_its_group_is_deleted() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let run = |line: &str| bench(&broker, dir.path(), &Vec::from_iter(line.split(' ')));
     assert_eq!(run("produce -t jobs -p 1 -n 600 -s 100 --key random:500").code, Some(0));
     let printed = run(
@@ -94,7 +94,7 @@ fn write_numbers(broker: &Sapwood, numbers: &[u64]) {
 
 #[test]
 fn lost_duplicated_and_reordered_records_are_reported() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     write_numbers(&broker, &[0, 1, 3, 5, 4, 5]);
     let line = ["consume", "-t", "gaps", "--assign", "-n", "6", "--verify"];
     let printed = bench(&broker, dir.path(), &line);
@@ -118,7 +118,7 @@ fn lost_duplicated_and_reordered_records_are_reported() {
 
 #[test]
 fn a_resumed_group_reports_no_loss_but_reading_nothing_is_an_error() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let line = ["consume", "-t", "gaps", "-g", "readers", "--verify", "--idle-timeout", "1s"];
     for (numbers, lost) in [([0, 1], "2 verified, 0 lost"), ([2, 3], "2 verified, lost unknown")] {
         write_numbers(&broker, &numbers);
@@ -133,7 +133,7 @@ fn a_resumed_group_reports_no_loss_but_reading_nothing_is_an_error() {
 
 #[test]
 fn committed_records_are_read_once_and_aborted_ones_never() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let line = ["e2e", "-t", "both", "-p", "3", "-r", "1000", "-d", "1s", "-s", "100"];
     let printed =
         bench(&broker, dir.path(), &[&line[..], &["--txn-ms", "50", "--json", "e.json"]].concat());
@@ -168,7 +168,7 @@ fn committed_records_are_read_once_and_aborted_ones_never() {
 
 #[test]
 fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let line = ["e2e", "-t", "t", "-r", "500", "-d", "1s", "-s", "200", "--json", "e.json"];
     let files = ["--html", "e.html", "--csv", "e.csv", "--hdr", "e.hlog"];
     let printed = bench(&broker, dir.path(), &[&line[..], &files].concat());
@@ -239,7 +239,7 @@ consumerConfig: |
 
 #[test]
 fn openmessaging_benchmark_files_run_unchanged() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).expect(name);
     write("workload.yaml", WORKLOAD);
     write("driver.yaml", DRIVER);
@@ -270,7 +270,7 @@ fn openmessaging_benchmark_files_run_unchanged() {
 
 #[test]
 fn a_workload_can_build_up_and_drain_a_backlog() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     std::fs::write(dir.path().join("w.yaml"), WORKLOAD).expect("the workload");
     let mut line = vec!["run", "w.yaml", "--json", "b.json", "--reporting-interval", "200ms"];
     for set in [
@@ -302,7 +302,7 @@ transactionDurationMs: 20
 
 #[test]
 fn each_phase_of_a_workload_has_its_own_rate_and_results() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     std::fs::write(dir.path().join("p.yaml"), format!("{WORKLOAD}{PHASES}"))
         .expect("write the workload");
     let line = ["run", "p.yaml", "--set", "warmupDurationMinutes=0", "--json", "p.json"];
@@ -327,7 +327,7 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
 
 #[test]
 fn an_interrupted_run_reports_its_results_so_far() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     let at = broker.address().to_string();
     let mut command = sapwood_command().expect("the binary");
     command.args(["bench", "produce", "-t", "t", "-r", "200", "-d", "1h", "-b", &at]);
@@ -349,7 +349,7 @@ fn an_interrupted_run_reports_its_results_so_far() {
 
 #[test]
 fn invalid_options_are_rejected_before_the_run_starts() {
-    let (broker, dir) = stage();
+    let (broker, dir) = setup();
     for (line, code, why) in [
         (&["produce", "-t", "t", "-s", "10", "--verify"][..], 2, "too short to be verified"),
         (

@@ -313,15 +313,15 @@ fn an_open_transaction_is_shown_and_aborted_in_one_partition() {
     // The transaction is not hanging, as its coordinator will end it. So `txn abort` prints a
     // warning.
     assert_eq!(json_of(&broker, &["txn", "find-hanging"]), json!([]));
-    let is_told = |output: &CmdOutput| {
+    let is_reported = |output: &CmdOutput| {
         let warning = "warning: it belongs to the transactional id \"bank\"";
         assert!(output.err.starts_with(warning), "{}", output.err);
         assert!(output.err.contains("`sapwood txn terminate bank`"), "{}", output.err);
     };
-    is_told(&abort(&["--dry-run"]));
+    is_reported(&abort(&["--dry-run"]));
     assert_eq!(abort(&[]).code, Some(2), "there is no terminal");
     let output = abort(&["-y"]);
-    is_told(&output);
+    is_reported(&output);
     assert_eq!(output.out, format!("aborted the transaction of producer {producer} in money-0\n"));
     assert_eq!(open(), json!([]));
     assert_eq!(abort(&["-y"]).code, Some(3), "already aborted");

@@ -272,16 +272,20 @@ async fn an_evicted_member_closes_without_an_error_and_commits_nothing() {
         assignors: vec![Assignor::CooperativeSticky],
         ..Member::options("readers")
     };
-    let heir = Member::join(&client, &topic, options);
-    until("the second member to get all partitions", async || heir.events().share() == 4).await;
-    until("the second member to read the records again", async || heir.events().count() == 40)
+    let second_member = Member::join(&client, &topic, options);
+    until("the second member to get all partitions", async || second_member.events().share() == 4)
         .await;
+    until("the second member to read the records again", async || {
+        second_member.events().count() == 40
+    })
+    .await;
     client.write(numbered(&topic, 40, 40)).await.expect("records are written");
-    until("the second member to read new records", async || heir.events().count() == 80).await;
+    until("the second member to read new records", async || second_member.events().count() == 80)
+        .await;
     until("the second member to commit", async || committed(&client).await == 80).await;
     sleeper.close().await.expect("an evicted member can close");
     assert_eq!(committed(&client).await, 80, "the evicted member must not commit");
-    heir.close().await.expect("the second member leaves");
+    second_member.close().await.expect("the second member leaves");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,7 +2,6 @@
 //! soak tier, may need root, the network or another toolchain. Tests with load or long timers
 //! belong to the extended tier (docs/internals/testing.md).
 
-mod answers;
 mod bench;
 mod cli;
 mod client;
@@ -25,6 +24,7 @@ mod metrics;
 mod moving_groups;
 mod pipelines;
 mod queues;
+mod responses;
 mod retention;
 mod schemas;
 mod security;

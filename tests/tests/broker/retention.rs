@@ -200,8 +200,8 @@ async fn followers_delete_only_what_their_leader_deletes() {
     let mut kept = Vec::new();
     for of in partitions_of(&topic, PARTITIONS) {
         let leader = client.cluster().leader_of(&of).await.expect("it has a leader");
-        let is_hasty = usize::try_from(leader.get()) == Ok(EAGER);
-        if is_hasty { &mut deleted } else { &mut kept }.push(of);
+        let is_eager = usize::try_from(leader.get()) == Ok(EAGER);
+        if is_eager { &mut deleted } else { &mut kept }.push(of);
     }
     assert!(!deleted.is_empty() && !kept.is_empty(), "leaders must be spread over the brokers");
     let copies = |of: &TopicPartition| {

@@ -328,7 +328,7 @@ fn transactions(fixture: &mut Fixture) {
 fn controllers(fixture: &mut Fixture) {
     fixture.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
     fixture.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());
-    rights(fixture);
+    permissions(fixture);
     fixture.every::<ApiVersionsRequest>(|version| {
         if version >= 3 { api_versions() } else { ApiVersionsRequest::default() }
     });
@@ -448,7 +448,7 @@ fn replicas(fixture: &mut Fixture) {
 
 /// Users, ACLs and quotas. Brokers and controllers serve these requests, but only brokers describe
 /// quotas.
-fn rights(fixture: &mut Fixture) {
+fn permissions(fixture: &mut Fixture) {
     fixture.every::<DescribeAclsRequest>(|_| DescribeAclsRequest::default());
     fixture.every::<CreateAclsRequest>(|_| CreateAclsRequest::default());
     fixture.every::<DeleteAclsRequest>(|_| DeleteAclsRequest::default());

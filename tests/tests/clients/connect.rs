@@ -83,11 +83,11 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         broker.kill();
         write();
         broker.restart().expect("the broker restarts");
-        let has_gone_on = || {
+        let has_progressed = || {
             workers[1 - at].start_failed(CONNECTOR).expect("the other worker restarts the tasks");
             (committed().len() > before).then_some(())
         };
-        wait::until("the other worker to take over", LIMIT, has_gone_on).expect("in time");
+        wait::until("the other worker to take over", LIMIT, has_progressed).expect("in time");
         match turn % 2 {
             0 => workers[at] = start(&connect, bootstrap, dir.path(), &format!("again-{turn}")),
             _ => signal::thaw(workers[at].child.pid()),

@@ -14,7 +14,7 @@ use sapwood_tests::test_client::TestClient;
 /// A record value with HTML markup, which the page must escape.
 const LIVE: &str = "<b>seen as it comes</b>";
 
-struct Shown {
+struct Fixture {
     broker: Sapwood,
     http: String,
     /// A producer with an open transaction.
@@ -22,7 +22,7 @@ struct Shown {
 }
 
 /// Starts a broker with two topics, one of which a group has read in part.
-async fn broker() -> Shown {
+async fn broker() -> Fixture {
     let http = format!("127.0.0.1:{}", free_port());
     let broker = Sapwood::start_with(|properties| {
         properties.set("http.listener", &http);
@@ -55,7 +55,7 @@ async fn broker() -> Shown {
     );
     let undecided = client.leave_open("undecided", Record::new(logs, "a coin"));
     let undecided = undecided.await.expect("a transaction");
-    Shown { broker, http, _undecided: undecided }
+    Fixture { broker, http, _undecided: undecided }
 }
 
 #[tokio::test]
@@ -89,9 +89,9 @@ async fn the_viewer_streams_cancels_zooms_and_filters_and_shows_twenty_events_on
     let client = TestClient::to(shown.broker.address());
     add_log_events(&client).await;
     let large = client.create(NewTopic::new("large").partitions(1)).await.expect("a topic");
-    let hay = (0..1000).map(|_| Record::new(large.clone(), "hay ".repeat(25_000)));
+    let filler = (0..1000).map(|_| Record::new(large.clone(), "hay ".repeat(25_000)));
     let needle = Record::new(large.clone(), "a needle");
-    client.write([needle].into_iter().chain(hay)).await.expect("records are written");
+    client.write([needle].into_iter().chain(filler)).await.expect("records are written");
     let pictures = target_dir().join("console");
     std::fs::create_dir_all(&pictures).expect("a directory for pictures");
     let mut node = browser_script("console_viewer.js").expect("a browser");

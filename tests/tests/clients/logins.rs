@@ -9,17 +9,17 @@ mod tls;
 
 use sapwood_tests::peers::Peer;
 
-use secured::{Refusals, logs_in};
+use secured::{ExpectedErrors, logs_in};
 
 const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
 /// The Java client, with the settings of Logstash's plugin.
 fn java(version: &str) {
-    let words = Refusals {
-        stranger: "SaslAuthenticationException",
+    let errors = ExpectedErrors {
+        unauthenticated: "SaslAuthenticationException",
         forbidden: "TopicAuthorizationException",
     };
-    logs_in(&Peer::logstash(version).expect("the peer"), "auto-create", MECHANISMS, &words);
+    logs_in(&Peer::logstash(version).expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
 #[test]
@@ -35,13 +35,16 @@ fn logstash_8_on_the_java_client_3_9_logs_in() {
 
 #[test]
 fn confluent_kafka_logs_in() {
-    let words = Refusals { stranger: "_AUTHENTICATION", forbidden: "TOPIC_AUTHORIZATION_FAILED" };
-    logs_in(&Peer::confluent_kafka().expect("the peer"), "auto-create", MECHANISMS, &words);
+    let errors = ExpectedErrors {
+        unauthenticated: "_AUTHENTICATION",
+        forbidden: "TOPIC_AUTHORIZATION_FAILED",
+    };
+    logs_in(&Peer::confluent_kafka().expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
-fn kafka_python(version: &str, scenario: &str, stranger: &'static str) {
-    let words = Refusals { stranger, forbidden: "TopicAuthorizationFailedError" };
-    logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &words);
+fn kafka_python(version: &str, scenario: &str, unauthenticated: &'static str) {
+    let errors = ExpectedErrors { unauthenticated, forbidden: "TopicAuthorizationFailedError" };
+    logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &errors);
 }
 
 /// This client uses SaslHandshake v0, which cannot report an authentication failure: the broker
@@ -60,52 +63,54 @@ fn the_newest_kafka_python_logs_in() {
 
 #[test]
 fn aiokafka_logs_in() {
-    let words = Refusals {
-        stranger: "SaslAuthenticationFailed",
+    let errors = ExpectedErrors {
+        unauthenticated: "SaslAuthenticationFailed",
         forbidden: "TopicAuthorizationFailedError",
     };
-    logs_in(&Peer::aiokafka().expect("the peer"), "auto-create", MECHANISMS, &words);
+    logs_in(&Peer::aiokafka().expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
 #[test]
 fn franz_go_logs_in() {
-    let words = Refusals {
-        stranger: "SASL_AUTHENTICATION_FAILED",
+    let errors = ExpectedErrors {
+        unauthenticated: "SASL_AUTHENTICATION_FAILED",
         forbidden: "TOPIC_AUTHORIZATION_FAILED",
     };
-    logs_in(&Peer::go("franz-go").expect("the peer"), "auto-create", MECHANISMS, &words);
+    logs_in(&Peer::go("franz-go").expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
 #[test]
 fn sarama_logs_in() {
-    let words = Refusals {
-        stranger: "SASL Authentication failed",
+    let errors = ExpectedErrors {
+        unauthenticated: "SASL Authentication failed",
         forbidden: "not authorized to access this topic",
     };
-    logs_in(&Peer::go("sarama").expect("the peer"), "auto-create", MECHANISMS, &words);
+    logs_in(&Peer::go("sarama").expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
 #[test]
 fn kafka_go_logs_in() {
-    let words = Refusals {
-        stranger: "SASL Authentication Failed",
+    let errors = ExpectedErrors {
+        unauthenticated: "SASL Authentication Failed",
         forbidden: "Topic Authorization Failed",
     };
-    logs_in(&Peer::go("kafka-go").expect("the peer"), "codec-none", MECHANISMS, &words);
+    logs_in(&Peer::go("kafka-go").expect("the peer"), "codec-none", MECHANISMS, &errors);
 }
 
 #[test]
 fn kafkajs_logs_in() {
-    let words = Refusals {
-        stranger: "KafkaJSSASLAuthenticationError",
+    let errors = ExpectedErrors {
+        unauthenticated: "KafkaJSSASLAuthenticationError",
         forbidden: "Not authorized to access topics",
     };
-    logs_in(&Peer::kafkajs().expect("the peer"), "auto-create", MECHANISMS, &words);
+    logs_in(&Peer::kafkajs().expect("the peer"), "auto-create", MECHANISMS, &errors);
 }
 
 #[test]
 fn rskafka_logs_in() {
-    let words =
-        Refusals { stranger: "SaslAuthenticationFailed", forbidden: "TopicAuthorizationFailed" };
-    logs_in(&Peer::rust("rskafka").expect("the peer"), "codec-none", MECHANISMS, &words);
+    let errors = ExpectedErrors {
+        unauthenticated: "SaslAuthenticationFailed",
+        forbidden: "TopicAuthorizationFailed",
+    };
+    logs_in(&Peer::rust("rskafka").expect("the peer"), "codec-none", MECHANISMS, &errors);
 }

@@ -9,9 +9,9 @@ use sapwood_tests::process::{Sapwood, cpu_seconds, forget_peak_bytes, free_port,
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;
 
-use super::bystander::Bystander;
 use super::fixture::{PASSWORD, USER, guard, populate};
 use super::items::{Items, Kind};
+use super::latency_probe::LatencyProbe;
 use super::recipes::Sender;
 
 /// The size of a request.
@@ -53,7 +53,7 @@ pub(crate) struct AttackTarget {
     /// The listener that requires authentication.
     guarded: SocketAddr,
     client: RawClient,
-    bystander: Bystander,
+    latency_probe: LatencyProbe,
     advertised: Advertised,
     ids: BTreeMap<String, Uuid>,
     problems: Vec<String>,
@@ -62,7 +62,7 @@ pub(crate) struct AttackTarget {
 /// The cost of a request.
 #[derive(Debug)]
 struct Cost {
-    /// The longest delay of the bystander.
+    /// The longest delay of the latency probe.
     delay: Duration,
     /// The broker's processor time, in seconds.
     processor: f64,
@@ -85,12 +85,22 @@ impl AttackTarget {
         let mut client = RawClient::connect(broker.address());
         let advertised = Advertised::by(&mut client);
         let ids = populate(&mut client, 100, 10);
-        let bystander = Bystander::start(broker.address(), broker.pid());
+        let latency_probe = LatencyProbe::start(broker.address(), broker.pid());
         if attacker == Attacker::Unauthorized {
             client = RawClient::log_in(guarded, USER, PASSWORD);
         }
         let problems = Vec::new();
-        Self { broker, attacker, versions, guarded, client, bystander, advertised, ids, problems }
+        Self {
+            broker,
+            attacker,
+            versions,
+            guarded,
+            client,
+            latency_probe,
+            advertised,
+            ids,
+            problems,
+        }
     }
 
     fn send(&mut self, name: &str, frame: &[u8]) {
@@ -118,7 +128,7 @@ impl AttackTarget {
         let before = forget_peak_bytes(self.broker.pid());
         let worked = cpu_seconds(self.broker.pid());
         let mut answer = 0;
-        let delay = self.bystander.wait_during(|| match self.attacker {
+        let delay = self.latency_probe.wait_during(|| match self.attacker {
             Attacker::Unauthenticated => {
                 answer = self.client.try_send(frame).map_or(0, |answer| answer.len() as u64)
             }

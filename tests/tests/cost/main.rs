@@ -12,12 +12,12 @@
 //! the allocator in [`heap`].
 
 mod attacks;
-mod bystander;
 mod fixture;
 mod footprints;
 mod group_growth;
 mod heap;
 mod items;
+mod latency_probe;
 mod lookups;
 mod many_topics;
 mod prober;

@@ -77,10 +77,11 @@ type Costs = BTreeMap<String, usize>;
 fn measure(address: SocketAddr, ids: &BTreeMap<String, Uuid>, limits: &Costs) -> Costs {
     let mut client = RawClient::connect(address);
     let advertised = Advertised::by(&mut client);
-    let mut meter = Meter { address, client, advertised, ids, limits, costs: Costs::new() };
-    recipes::all(&mut meter);
-    assert_eq!(meter.advertised.rest(), [0_i16; 0], "these APIs are advertised but not covered");
-    meter.costs
+    let mut recorder =
+        CostRecorder { address, client, advertised, ids, limits, costs: Costs::new() };
+    recipes::all(&mut recorder);
+    assert_eq!(recorder.advertised.rest(), [0_i16; 0], "these APIs are advertised but not covered");
+    recorder.costs
 }
 
 fn create_topics(address: SocketAddr, numbers: Range<usize>) {
@@ -99,7 +100,7 @@ fn create_topics(address: SocketAddr, numbers: Range<usize>) {
     }
 }
 
-struct Meter<'a> {
+struct CostRecorder<'a> {
     address: SocketAddr,
     client: RawClient,
     advertised: Advertised,
@@ -108,7 +109,7 @@ struct Meter<'a> {
     costs: Costs,
 }
 
-impl Meter<'_> {
+impl CostRecorder<'_> {
     /// Sends a request, and returns the bytes that the broker has allocated until its response.
     fn send(&mut self, frame: &[u8]) -> usize {
         let before = heap::allocated();
@@ -121,7 +122,7 @@ impl Meter<'_> {
     }
 }
 
-impl Sender for Meter<'_> {
+impl Sender for CostRecorder<'_> {
     #[expect(clippy::disallowed_methods, reason = "the pause lets the broker finish other work")]
     fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let version = *self.advertised.take(R::KEY).end();

@@ -33,10 +33,10 @@ const BYTES_NOISE: usize = 8 << 20;
 /// The steps that the broker's periodic work may add to a measurement.
 const STEPS_NOISE: usize = 20_000;
 /// The steps that a calm broker may take in 300 ms.
-const STEPS_CALM: usize = 5000;
+const STEPS_IDLE: usize = 5000;
 /// The bytes of requests that a calm broker may hold. An idle connection keeps its buffer for a
 /// while.
-const REQUEST_BYTES_CALM: f64 = 500_000.0;
+const REQUEST_BYTES_IDLE: f64 = 500_000.0;
 /// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes
 /// many times as long.
 const PROCESSOR_MAX: f64 = 2.0;
@@ -67,7 +67,7 @@ fn every_attack_takes_linear_steps_and_releases_its_memory() {
             sweep.double(attack, 600);
         }
         if let Some(long) = attacks.iter().find_map(Attack::with_long_names) {
-            sweep.weigh(&long, 500);
+            sweep.check_reservation(&long, 500);
         }
         let name = attacks[0].to_string();
         if let Some(at) = samples.iter().position(|sample| name.starts_with(sample)) {
@@ -93,7 +93,7 @@ fn no_list_or_pair_of_lists_exceeds_the_budget_or_takes_quadratic_work() {
 fn no_request_with_long_names_takes_more_than_its_charge_or_the_budget() {
     sweep(|sweep, attacks| {
         for long in attacks.iter().filter_map(Attack::with_long_names) {
-            sweep.weigh(&long, 1500);
+            sweep.check_reservation(&long, 1500);
             sweep.call(&long, 15_000);
         }
     });
@@ -169,36 +169,40 @@ impl Sweep {
             if steps[1] <= 3 * steps[0] + STEPS_NOISE {
                 return;
             }
-            await_calm(self.ports);
+            await_idle(self.ports);
         }
-        self.note(attack, "twice the items", &format!("{} steps after {}", steps[1], steps[0]));
+        self.record_violation(
+            attack,
+            "twice the items",
+            &format!("{} steps after {}", steps[1], steps[0]),
+        );
     }
 
     /// Sends a request and reads its response. Returns the steps that the broker took.
     fn call(&mut self, attack: &Attack, limit: usize) -> usize {
         let request = self.tenant.encode(attack, limit);
-        let manner = format!("{limit} items");
+        let variant = format!("{limit} items");
         let steps = heap::allocations();
         let worked = cpu_seconds(process::id());
         let mut status = None;
-        self.watch(attack, &manner, |tenant| status = tenant.call(attack, &request));
+        self.watch(attack, &variant, |tenant| status = tenant.call(attack, &request));
         if let Some(status @ (400 | 403 | 405 | 413 | 414)) = status {
-            self.note(
+            self.record_violation(
                 attack,
-                &manner,
+                &variant,
                 &format!("status {status}: correct the attack's parameters"),
             );
         }
         let seconds = cpu_seconds(process::id()) - worked;
         if seconds > PROCESSOR_MAX {
-            self.note(attack, &manner, &format!("{seconds:.1} s of processor time"));
+            self.record_violation(attack, &variant, &format!("{seconds:.1} s of processor time"));
         }
         heap::allocations() - steps
     }
 
     /// Checks that a request takes no more memory than its tenant is charged for it and for the
     /// buffer that receives it.
-    fn weigh(&mut self, attack: &Attack, limit: usize) {
+    fn check_reservation(&mut self, attack: &Attack, limit: usize) {
         let request = self.tenant.encode(attack, limit);
         let frame = Bytes::copy_from_slice(&request[SIZE_LEN..]);
         let charged = request.len() + server::request_cost(&frame);
@@ -207,8 +211,8 @@ impl Sweep {
         self.tenant.call(attack, &request);
         let taken = heap::take_peak() - before;
         if taken > (charged + BYTES_NOISE).cast_signed() {
-            let offence = format!("{} MiB, for a charge of {} MiB", taken >> 20, charged >> 20);
-            self.note(attack, &format!("{limit} items"), &offence);
+            let violation = format!("{} MiB, for a charge of {} MiB", taken >> 20, charged >> 20);
+            self.record_violation(attack, &format!("{limit} items"), &violation);
         }
     }
 
@@ -227,8 +231,8 @@ impl Sweep {
     /// that waits.
     fn never_read(&mut self, attack: &Attack, limit: usize) {
         let request = self.tenant.encode(attack, limit);
-        for (manner, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
-            self.watch(attack, &format!("{limit} items, {manner}"), |tenant| {
+        for (variant, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
+            self.watch(attack, &format!("{limit} items, {variant}"), |tenant| {
                 let mut write_only_connections: Vec<_> = (0..8)
                     .map(|_| tenant.write_only_connection(attack, request.clone(), fetch))
                     .collect();
@@ -241,26 +245,26 @@ impl Sweep {
                 }
             });
         }
-        await_calm(self.ports);
+        await_idle(self.ports);
     }
 
     /// Checks the broker's memory during `act`. After an offence, its remains do not count against
     /// the later attacks.
-    fn watch(&mut self, attack: &Attack, manner: &str, act: impl FnOnce(&mut Tenant)) {
+    fn watch(&mut self, attack: &Attack, variant: &str, act: impl FnOnce(&mut Tenant)) {
         heap::take_peak();
         let before = heap::held() - self.idle;
         act(&mut self.tenant);
         let peak = heap::take_peak() - self.idle;
         if peak > BUDGET + ALLOWANCE {
-            let offence = format!("{} MiB, from {} MiB before it", peak >> 20, before >> 20);
-            self.note(attack, manner, &offence);
-            await_calm(self.ports);
+            let violation = format!("{} MiB, from {} MiB before it", peak >> 20, before >> 20);
+            self.record_violation(attack, variant, &violation);
+            await_idle(self.ports);
             self.idle = self.idle.max(heap::held() - BUDGET);
         }
     }
 
-    fn note(&mut self, attack: &Attack, manner: &str, offence: &str) {
-        let row = format!("| {attack} | {manner} | {offence} |");
+    fn record_violation(&mut self, attack: &Attack, variant: &str, violation: &str) {
+        let row = format!("| {attack} | {variant} | {violation} |");
         // A later panic must not hide it.
         println!("{row}");
         self.offences.push(row);
@@ -268,13 +272,13 @@ impl Sweep {
 }
 
 /// Waits until the broker has worked off the requests of closed connections, so that they do not
-/// count against the next attack. Those that wait for room take no steps yet.
-fn await_calm(ports: Ports) {
+/// count against the next attack. Those that wait for headroom take no steps yet.
+fn await_idle(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
         let requests = memory_usage(ports)?[r#"sapwood_memory_pool_bytes{category="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
-        (requests <= REQUEST_BYTES_CALM && heap::allocations() - before < STEPS_CALM).then_some(())
+        (requests <= REQUEST_BYTES_IDLE && heap::allocations() - before < STEPS_IDLE).then_some(())
     });
 }
 
@@ -299,7 +303,7 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
 }
 
 /// Returns the bytes of each holding. On a quiet broker, they are zero except for this request
-/// itself. The tenant asks for them, so there are none while it lacks room.
+/// itself. The tenant asks for them, so there are none while it lacks headroom.
 fn memory_usage(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let page =
         http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));

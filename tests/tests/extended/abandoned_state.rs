@@ -1,5 +1,5 @@
 //! A tenant pays for the groups, transactions, producers and names that it leaves behind, and takes
-//! no room from another.
+//! no memory from another.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -134,7 +134,7 @@ fn commit_in(client: &mut RawClient, number: usize, topic: &str, metadata: &str)
 }
 
 #[test]
-fn a_tenant_without_room_keeps_committing_and_gets_room_by_deleting_groups() {
+fn a_tenant_without_headroom_keeps_committing_and_gets_headroom_by_deleting_groups() {
     let mut tenants = Tenants::start();
     let refused = tenants.exhaust(commit, 100);
     assert_eq!(commit(&mut tenants.eve, 0), 0, "it adds nothing");
@@ -155,7 +155,7 @@ fn doctor_warns_before_the_limit_and_then_names_a_remedy_without_a_restart() {
     await_success(&mut tenants.eve, commit, refused);
 }
 
-/// Takes about 95 % of a tenant's room with offsets, which are never evicted.
+/// Takes about 95 % of a tenant's memory pool with offsets, which are never evicted.
 fn fill_most_of_the_room(client: &mut RawClient) {
     await_success(client, commit, 0);
     for number in 1..54 {
@@ -164,7 +164,7 @@ fn fill_most_of_the_room(client: &mut RawClient) {
 }
 
 #[test]
-fn a_tenant_pays_for_pending_member_ids() {
+fn a_tenant_is_charged_for_pending_member_ids() {
     let join: Create = |client, number| {
         let protocol = JoinGroupRequestProtocol::default().with_name(text("range"));
         let request = JoinGroupRequest::default()
@@ -179,7 +179,7 @@ fn a_tenant_pays_for_pending_member_ids() {
 }
 
 #[test]
-fn a_tenant_pays_for_the_subscriptions_of_consumers() {
+fn a_tenant_is_charged_for_the_subscriptions_of_consumers() {
     let join: Create = |client, number| {
         let request = member("")
             .with_group_id(group(number).into())
@@ -191,7 +191,7 @@ fn a_tenant_pays_for_the_subscriptions_of_consumers() {
 }
 
 /// Adds ever smaller members to one group, until the tenant has less than 6 kB of its margin.
-fn use_up_room(client: &mut RawClient) {
+fn fill_memory_pool(client: &mut RawClient) {
     for names in [1_000, 100, 10] {
         let is_refused = |number: usize| {
             let request = member("")
@@ -208,10 +208,10 @@ fn use_up_room(client: &mut RawClient) {
 }
 
 #[test]
-fn a_removed_member_is_told_so_although_its_tenant_has_no_room() {
+fn a_removed_member_is_told_so_although_its_tenant_has_no_headroom() {
     let mut tenants = Tenants::start();
     await_success(&mut tenants.eve, commit, 0);
-    use_up_room(&mut tenants.eve);
+    fill_memory_pool(&mut tenants.eve);
     let unknown = ErrorCode::UnknownMemberId.code();
     let consumer = member("").with_group_id(group(1).into()).with_member_epoch(1);
     assert_eq!(tenants.eve.call(1, &consumer).error_code, unknown);
@@ -226,20 +226,20 @@ fn a_removed_member_is_told_so_although_its_tenant_has_no_room() {
 }
 
 #[test]
-fn a_member_stays_if_a_new_topic_of_its_pattern_finds_no_room() {
+fn a_member_stays_if_a_new_topic_of_its_pattern_finds_no_headroom() {
     let mut tenants = Tenants::start();
     await_success(&mut tenants.eve, commit, 0);
     let join = member("pattern").with_subscribed_topic_regex(Some(text("logs.*")));
     let joined = tenants.eve.call(1, &join);
     assert_eq!(joined.error_code, 0);
-    use_up_room(&mut tenants.eve);
+    fill_memory_pool(&mut tenants.eve);
     tenants.run("topic create logs-new -p 100");
     let heartbeat = join.with_member_epoch(joined.member_epoch).with_subscribed_topic_regex(None);
     assert_eq!(tenants.eve.call(1, &heartbeat).error_code, 0);
 }
 
 #[test]
-fn a_tenant_pays_for_the_members_of_share_groups() {
+fn a_tenant_is_charged_for_the_members_of_share_groups() {
     let join: Create = |client, number| {
         let request = ShareGroupHeartbeatRequest {
             group_id: group(number),
@@ -254,7 +254,7 @@ fn a_tenant_pays_for_the_members_of_share_groups() {
 }
 
 #[test]
-fn a_tenant_that_configures_invented_groups_leaves_room_for_another() {
+fn a_tenant_that_configures_invented_groups_leaves_capacity_for_another() {
     let configure: Create = |client, number| {
         let timeout = AlterableConfig::default()
             .with_name(text("consumer.session.timeout.ms"))
@@ -274,7 +274,7 @@ fn a_tenant_that_configures_invented_groups_leaves_room_for_another() {
 }
 
 #[test]
-fn a_tenant_pays_for_transactional_ids() {
+fn a_tenant_is_charged_for_transactional_ids() {
     let init: Create = |client, number| {
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(text(&format!("{number:x<30000}")).into()))
@@ -284,7 +284,7 @@ fn a_tenant_pays_for_transactional_ids() {
     Tenants::start().exhaust(init, 500);
 }
 
-/// Before, nobody paid for the groups that a coordinator had loaded.
+/// Before, no tenant was charged for the groups that a coordinator had loaded.
 #[test]
 fn restarts_do_not_let_groups_outgrow_the_budget() {
     let mut tenants = Tenants::start();
@@ -303,7 +303,7 @@ fn restarts_do_not_let_groups_outgrow_the_budget() {
 }
 
 #[test]
-fn a_tenant_pays_for_the_states_of_share_partitions() {
+fn a_tenant_is_charged_for_the_states_of_share_partitions() {
     let join: Create = |client, number| {
         let request = ShareGroupHeartbeatRequest {
             group_id: text(&format!("{number:x<1000}")),
@@ -343,7 +343,7 @@ fn begin_transaction(client: &mut RawClient, number: usize) -> i16 {
 }
 
 #[test]
-fn a_tenant_pays_for_the_partitions_of_open_transactions() {
+fn a_tenant_is_charged_for_the_partitions_of_open_transactions() {
     let mut tenants = Tenants::start();
     tenants.run("topic create wide -p 300");
     tenants.exhaust(begin_transaction, 600);
@@ -363,12 +363,12 @@ fn existing_groups_and_transactional_ids_keep_working_when_new_ones_are_refused(
     for create in [small, smallest] {
         assert!((0..1_000).any(|number| create(&mut tenants.eve, number) != 0));
     }
-    use_up_room(&mut tenants.ada);
+    fill_memory_pool(&mut tenants.ada);
 
     let eve = &mut tenants.eve;
-    let no_room = ErrorCode::CoordinatorLoadInProgress.code();
-    assert_eq!(eve.call(1, &member("new")).error_code, no_room);
-    assert_eq!(init_producer(eve, 1_001).error_code, no_room);
+    let pool_exhausted = ErrorCode::CoordinatorLoadInProgress.code();
+    assert_eq!(eve.call(1, &member("new")).error_code, pool_exhausted);
+    assert_eq!(init_producer(eve, 1_001).error_code, pool_exhausted);
 
     assert_eq!(commit_in(eve, 0, "wide", ""), 0, "the first offsets in a topic");
     assert_eq!(commit_in(eve, 0, "wide", "longer"), 0, "longer metadata");
@@ -408,32 +408,36 @@ fn produce(
 }
 
 #[test]
-fn a_tenant_pays_for_its_producers_and_a_refusal_keeps_their_order() {
+fn a_tenant_is_charged_for_its_producers_and_a_refusal_keeps_their_order() {
     const LOGS: (&str, i32) = ("logs", PARTITIONS);
     const OTHER: (&str, i32) = ("other", 1);
-    let no_room = ErrorCode::KafkaStorageError;
+    let pool_exhausted = ErrorCode::KafkaStorageError;
     let begin: Create = |client, id| produce(client, LOGS, id, 0);
     let mut tenants = Tenants::start();
     tenants.run("topic create other -p 1");
     await_success(&mut tenants.eve, |client, id| produce(client, OTHER, id, 0), 0);
     // The rest holds fewer than the 100 newest ids of each partition, which are not evicted.
     fill_most_of_the_room(&mut tenants.eve);
-    let refused = tenants.exhaust_until(no_room, begin, 2_000);
+    let refused = tenants.exhaust_until(pool_exhausted, begin, 2_000);
     assert_eq!(produce(&mut tenants.eve, LOGS, 0, 1), 0, "a known producer continues");
-    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), no_room.code());
+    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), pool_exhausted.code());
 
     let delete = DeleteTopicsRequest::default().with_topic_names(vec![text("logs").into()]);
     tenants.eve.call(4, &delete.with_timeout_ms(30_000));
     tenants.run(&format!("topic create logs -p {PARTITIONS}"));
     await_success(&mut tenants.eve, begin, refused);
-    assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), no_room.code(), "it would overtake");
+    assert_eq!(
+        produce(&mut tenants.eve, OTHER, refused, 1),
+        pool_exhausted.code(),
+        "it would overtake"
+    );
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), 0);
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 1), 0);
 }
 
 /// A job that starts once a minute got every new producer of its host refused within a day.
 #[test]
-fn idle_producers_make_room_but_active_and_transactional_ones_stay() {
+fn idle_producers_are_evicted_but_active_and_transactional_ones_stay() {
     const LOGS: (&str, i32) = ("logs", PARTITIONS);
     const ACTIVE: usize = 1_000_000;
     let mut tenants = Tenants::start();
@@ -442,7 +446,7 @@ fn idle_producers_make_room_but_active_and_transactional_ones_stay() {
     let identity = transactional.init(900_000);
     assert_eq!(transactional.write(identity, 0), ErrorCode::None);
 
-    // The room holds about 900 jobs, and an id must be idle for five seconds.
+    // The memory pool holds about 900 jobs, and an id must be idle for five seconds.
     let mut sequence = 0;
     for job in 0..1_500 {
         assert_eq!(produce(&mut tenants.eve, LOGS, 1_000 + job, 0), 0, "job {job}");
@@ -457,7 +461,7 @@ fn idle_producers_make_room_but_active_and_transactional_ones_stay() {
     assert_eq!(transactional.write(identity, 2), out_of_order);
     assert_eq!(produce(&mut tenants.eve, LOGS, 1_000, 7), 0, "an evicted producer may continue");
 
-    // A replay of the log brings back evicted ids, which must not take the room again.
+    // A replay of the log brings back evicted ids, which must not use that memory again.
     tenants.broker.kill();
     tenants.broker.restart().expect("it starts again");
     let mut eve = RawClient::connect(tenants.broker.address());
@@ -465,7 +469,7 @@ fn idle_producers_make_room_but_active_and_transactional_ones_stay() {
     assert_eq!(produce(&mut eve, LOGS, ACTIVE, sequence + 2), out_of_order.code());
 }
 
-/// Before, the names of one client took the room of all users at its address.
+/// Before, the names of one client used up the memory of all users at its address.
 #[test]
 fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     let Tenants { broker, mut eve, mut ada, .. } = Tenants::start();

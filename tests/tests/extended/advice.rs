@@ -85,12 +85,12 @@ const FAILURES: &[(&str, &str, bool)] = &[
 ];
 
 /// A broker that enforces ACLs, with one user for each of [`DENIED`].
-struct Guarded {
+struct SecuredBroker {
     pipeline: Pipeline,
     logins: String,
 }
 
-impl Guarded {
+impl SecuredBroker {
     fn start() -> Self {
         let mut logins = String::new();
         let pipeline = Pipeline::start_with(|properties| {
@@ -140,26 +140,26 @@ impl Guarded {
 
 #[test]
 fn the_advice_of_each_denial_grants_what_is_missing() {
-    let guarded = Guarded::start();
-    guarded.pipeline.run("topic create logs old");
-    guarded.pipeline.produce("logs", b"an event\n");
-    guarded.pipeline.run("topic consume logs -g idle -o start -n 1");
+    let secured = SecuredBroker::start();
+    secured.pipeline.run("topic create logs old");
+    secured.pipeline.produce("logs", b"an event\n");
+    secured.pipeline.run("topic consume logs -g idle -o start -n 1");
     let mut failures = Vec::new();
     for (number, line) in DENIED.iter().enumerate() {
-        failures.extend(guarded.follow_denials(&format!("u{number}"), line).err());
+        failures.extend(secured.follow_denials(&format!("u{number}"), line).err());
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
 fn one_grant_gives_a_team_its_prefix_and_nothing_else() {
-    let guarded = Guarded::start();
-    assert_has(&guarded.pipeline.fail("acl create --allow u0 --owner team.*"), "without a star");
-    guarded.pipeline.run("acl create --allow u0 --owner team.");
+    let secured = SecuredBroker::start();
+    assert_has(&secured.pipeline.fail("acl create --allow u0 --owner team.*"), "without a star");
+    secured.pipeline.run("acl create --allow u0 --owner team.");
     for line in OF_TEAM {
-        let output = guarded.run_as("u0", line);
+        let output = secured.run_as("u0", line);
         assert_eq!(output.code, Some(0), "{line}: {}", output.err);
-        let foreign = guarded.run_as("u0", &line.replace("team.", "other."));
+        let foreign = secured.run_as("u0", &line.replace("team.", "other."));
         assert_ne!(foreign.code, Some(0), "{line} works with another prefix");
     }
 }
@@ -234,12 +234,12 @@ fn the_operator_gets_in_at_the_limit_of_connections_and_can_raise_it() {
 
     clients.extend(std::iter::from_fn(connect));
     // Neither connections that pose as the operator's, nor silent ones, may keep it out.
-    let posing = ApiVersionsRequest::default()
+    let impersonating = ApiVersionsRequest::default()
         .with_client_software_name(text("sapwood"))
         .with_client_software_version(text("1"));
     for _ in 0..100 {
         let mut client = RawClient::connect(address);
-        client.call(3, &posing);
+        client.call(3, &impersonating);
         clients.push(client);
     }
     let _silent = [(); 100].map(|()| TcpStream::connect(address).expect("a connection"));

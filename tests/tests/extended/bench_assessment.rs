@@ -27,7 +27,7 @@ fn bench(bootstrap: &str, dir: &Path, words: &str) -> Command {
     command
 }
 
-fn stage() -> (Sapwood, String, TempDir) {
+fn setup() -> (Sapwood, String, TempDir) {
     let broker = Sapwood::start().expect("a broker");
     let bootstrap = broker.address().to_string();
     (broker, bootstrap, TempDir::new().expect("a directory"))
@@ -61,7 +61,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 #[test]
 fn the_summary_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
-    let (_broker, bootstrap, dir) = stage();
+    let (_broker, bootstrap, dir) = setup();
     for words in ["topic create sapwood-bench-mine trashed", "topic delete trashed -y"] {
         run_sapwood(&bootstrap, words).expect(words);
     }
@@ -84,8 +84,8 @@ fn the_summary_fits_a_small_terminal_and_only_the_topics_of_others_remain() {
 
 #[test]
 fn two_clusters_are_shown_side_by_side_each_with_its_own_limit() {
-    let (_free, free, dir) = stage();
-    let (_limited, limited, _) = stage();
+    let (_free, free, dir) = setup();
+    let (_limited, limited, _) = setup();
     run_sapwood(&limited, "quota set --client * --produce 40kB").expect("a quota");
     let mut profile = sapwood_command().expect("the binary");
     profile
@@ -108,16 +108,16 @@ fn two_clusters_are_shown_side_by_side_each_with_its_own_limit() {
 
 #[test]
 fn a_cluster_that_is_compared_with_itself_is_not_ranked_and_gets_a_warning() {
-    let (_broker, bootstrap, _) = stage();
+    let (_broker, bootstrap, _) = setup();
     let words = format!("bench -d 1s --max 100 {LIGHT} --against {bootstrap}");
     let screen = run_sapwood(&bootstrap, &words).expect("the test passes");
     assert_has(&screen, &["Both sustained the limit of --max", "! Both names lead to the same"]);
 }
 
 #[test]
-fn the_result_of_the_first_cluster_remains_if_the_second_goes_down() {
-    let (_first, first, dir) = stage();
-    let (mut broker, second, _) = stage();
+fn the_result_of_the_first_cluster_remains_if_the_second_fails() {
+    let (_first, first, dir) = setup();
+    let (mut broker, second, _) = setup();
     let words = format!("-d 8s --max 100 --timeout 5s --against {second}");
     let mut command = bench(&first, dir.path(), &words);
     let log = dir.path().join("log");
@@ -134,7 +134,7 @@ fn the_result_of_the_first_cluster_remains_if_the_second_goes_down() {
 
 #[test]
 fn the_command_that_removes_a_remaining_topic_names_its_cluster() {
-    let (mut broker, bootstrap, dir) = stage();
+    let (mut broker, bootstrap, dir) = setup();
     let mut command = bench(&bootstrap, dir.path(), "-d 1h --max 50 --timeout 5s");
     let log = dir.path().join("log");
     let mut test = Child::start("the test", &mut command, &log).expect("the test starts");
@@ -149,7 +149,7 @@ fn the_command_that_removes_a_remaining_topic_names_its_cluster() {
 
 #[test]
 fn an_interrupted_test_leaves_no_topic_and_that_of_a_killed_one_expires() {
-    let (_broker, bootstrap, dir) = stage();
+    let (_broker, bootstrap, dir) = setup();
     let start = || {
         let mut command = bench(&bootstrap, dir.path(), "-d 1h --max 50");
         Child::start("the test", &mut command, &dir.path().join("log")).expect("the test starts")
@@ -173,7 +173,7 @@ fn an_interrupted_test_leaves_no_topic_and_that_of_a_killed_one_expires() {
 /// A terminal that closes may cause several signals. `env` undoes a `nohup` around the tests.
 #[test]
 fn a_test_whose_terminal_hangs_up_leaves_no_topic() {
-    let (_broker, bootstrap, dir) = stage();
+    let (_broker, bootstrap, dir) = setup();
     let test = bench(&bootstrap, dir.path(), "-d 1h --max 50");
     let mut command = Command::new("env");
     command.args(["-i", "--default-signal=HUP"]).arg(test.get_program()).args(test.get_args());
@@ -190,7 +190,7 @@ fn a_test_whose_terminal_hangs_up_leaves_no_topic() {
 
 #[test]
 fn the_rate_stays_within_the_disk_space_that_the_test_may_use() {
-    let (_broker, bootstrap, _) = stage();
+    let (_broker, bootstrap, _) = setup();
     let words = "bench -d 1s --p99 1m -s 10KiB --space 2MiB";
     let screen = run_sapwood(&bootstrap, words).expect("the test passes");
     // The shortest trial takes 0.3 s, and 2 MiB hold 203 records.
@@ -267,7 +267,7 @@ fn a_run_starts_although_a_leader_has_just_died() {
 
 #[test]
 fn on_a_terminal_a_run_opens_with_its_rates_in_words() {
-    let (_broker, bootstrap, _) = stage();
+    let (_broker, bootstrap, _) = setup();
     let mut command = sapwood_command().expect("the binary");
     command
         .args(["bench", "e2e", "-t", "t", "-n", "1200", "-r", "5k", "-s", "100", "-b", &bootstrap]);

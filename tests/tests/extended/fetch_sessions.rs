@@ -19,7 +19,7 @@ use sapwood_tests::test_client::{TestClient, partition};
 const LIMIT: Duration = Duration::from_secs(60);
 const VERSION: i16 = 12;
 const IDLE: i32 = 200;
-const VISITS: &str = "sapwood_fetch_partition_checks_total";
+const PARTITION_CHECKS: &str = "sapwood_fetch_partition_checks_total";
 
 /// A consumer's session with the first partitions of the topic `logs`.
 struct Session {
@@ -123,15 +123,15 @@ fn start(partitions: i32) -> Sapwood {
 fn a_consumer_visits_only_the_partitions_that_change() {
     let broker = start(IDLE + 1);
     let mut session = Session::of(&broker, IDLE + 1);
-    let before = metric(&broker, VISITS);
+    let before = metric(&broker, PARTITION_CHECKS);
     assert!(session.send(|request| request.with_min_bytes(1).with_max_wait_ms(10)).is_empty());
-    assert_eq!(metric(&broker, VISITS), before);
+    assert_eq!(metric(&broker, PARTITION_CHECKS), before);
     for end in 1..=10 {
         write(&broker, 77, b"x");
         assert_eq!(served(&session.poll()), [77]);
         assert!(session.name(at(77, end)).is_empty());
     }
-    assert_eq!(metric(&broker, VISITS), before + 20.0);
+    assert_eq!(metric(&broker, PARTITION_CHECKS), before + 20.0);
 }
 
 #[tokio::test]
@@ -144,12 +144,12 @@ async fn a_replicated_record_costs_few_visits_beside_idle_partitions() {
     for index in 0..=IDLE {
         write(leader, index, b"x");
     }
-    let before = metric(leader, VISITS);
+    let before = metric(leader, PARTITION_CHECKS);
     for _ in 0..RECORDS {
         write(leader, 0, b"x");
     }
-    let visits = (metric(leader, VISITS) - before) / f64::from(RECORDS);
-    assert!(visits < 40.0, "{visits} visits for each record");
+    let checks_per_record = (metric(leader, PARTITION_CHECKS) - before) / f64::from(RECORDS);
+    assert!(checks_per_record < 40.0, "{checks_per_record} visits for each record");
 }
 
 #[tokio::test]
@@ -207,11 +207,11 @@ fn partitions_that_do_not_fit_take_turns_and_are_not_visited_meanwhile() {
         write(&broker, index, b"x");
     }
     assert_eq!(served(&session.poll()), [0]);
-    let before = metric(&broker, VISITS);
+    let before = metric(&broker, PARTITION_CHECKS);
     // The consumer never advances, so every partition always has records.
     let turns: Vec<i32> = (0..20).flat_map(|_| served(&session.poll())).collect();
     assert_eq!(turns, Vec::from_iter((1..20).chain([0])));
-    assert_eq!(metric(&broker, VISITS), before + 40.0);
+    assert_eq!(metric(&broker, PARTITION_CHECKS), before + 40.0);
 }
 
 #[test]

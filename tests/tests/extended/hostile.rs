@@ -173,8 +173,8 @@ fn incomplete_frames_use_no_more_memory_than_was_sent() {
     target.check("600 closed connections with incomplete frames");
 }
 
-fn half_frame(promised: i32, sent: usize) -> Vec<u8> {
-    let mut bytes = promised.to_be_bytes().to_vec();
+fn half_frame(declared_size: i32, sent: usize) -> Vec<u8> {
+    let mut bytes = declared_size.to_be_bytes().to_vec();
     // The beginning of a Produce request, version 9.
     bytes.extend([0, 0, 0, 9, 0, 0, 0, 7, 0, 1, b'h', 0, 0, 0xff, 0xff, 0, 0, 0x75, 0x30]);
     bytes.resize(sent, 1);

@@ -4,7 +4,7 @@
 mod abandoned_state;
 mod advice;
 mod bench_assessment;
-mod bench_trouble;
+mod bench_faults;
 mod cluster;
 mod console;
 mod crash;

@@ -99,8 +99,8 @@ fn large_metadata() -> MetadataRequest {
         .with_allow_auto_topic_creation(false)
 }
 
-/// Sends most of a request that exceeds the room of any tenant, so that the connection keeps the
-/// overcommit.
+/// Sends most of a request that exceeds the memory limit of any tenant, so that the connection
+/// keeps the overcommit.
 fn overcommit(stream: &mut TcpStream) {
     let size = i32::try_from(2 * BUDGET).expect("a small budget");
     stream.write_all(&size.to_be_bytes()).expect("the length is sent");
@@ -124,12 +124,12 @@ async fn large_queries_behind_a_waiting_fetch_are_not_all_read() {
     stream.set_write_timeout(Some(Duration::from_secs(3))).expect("a write timeout");
     let request = frame(9, &large_metadata());
     let sent = (0..255).take_while(|_| stream.write_all(&request).is_ok()).count();
-    // The tenant has room for 32 of them, and the kernel buffers some more.
+    // The tenant has headroom for 32 of them, and the kernel buffers some more.
     assert!(sent < 128, "the broker has read {sent} requests of a megabyte");
 }
 
 #[tokio::test]
-async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
+async fn responses_behind_a_waiting_fetch_stop_at_the_memory_limit_of_their_tenant() {
     let it = Fixture::start(1, &[]).await;
     let mut stream = it.blocked_connection(1);
     stream.write_all(&frame(11, &fetch(0)).repeat(255)).expect("the requests are sent");
@@ -149,7 +149,7 @@ async fn responses_behind_a_waiting_fetch_stop_at_the_room_of_their_tenant() {
 
 /// Each connection got one waiting fetch, whatever its tenant held, which killed a small broker.
 #[tokio::test]
-async fn small_waiting_fetches_of_many_connections_stop_at_the_room_of_their_tenant() {
+async fn small_waiting_fetches_of_many_connections_stop_at_the_memory_limit_of_their_tenant() {
     let it = Fixture::start(0, &[]).await;
     run_sapwood(&it.broker.address().to_string(), "topic alter logs -p 240").expect("partitions");
     let mut request = fetch(0).with_min_bytes(i32::MAX).with_max_wait_ms(3_600_000);
@@ -169,7 +169,7 @@ async fn small_waiting_fetches_of_many_connections_stop_at_the_room_of_their_ten
 
 /// Each of these took three times its charge, so that many connections killed a small broker.
 #[tokio::test]
-async fn tiny_pipelined_fetches_are_charged_what_they_take() {
+async fn tiny_pipelined_fetches_are_charged_what_they_allocate() {
     let it = Fixture::start(0, &[("client.memory.max.bytes", "1073741824")]).await;
     let request = frame(4, &fetch(0).with_min_bytes(i32::MAX).with_max_wait_ms(3_600_000));
     let before = resident_bytes(it.broker.pid());
@@ -186,9 +186,9 @@ async fn tiny_pipelined_fetches_are_charged_what_they_take() {
 }
 
 #[tokio::test]
-async fn stalled_connections_of_a_tenant_without_room_are_closed() {
+async fn stalled_connections_of_a_tenant_without_headroom_are_closed() {
     let it = Fixture::start(1, &[("connection.stall.timeout.ms", "2000")]).await;
-    // Ada does not use the brokers' listener, so her claim gets her no room in their reserve.
+    // Ada does not use the brokers' listener, so her claim gets her none of their reserved memory.
     let mut stream = as_follower(it.ada()).into_stream();
     overcommit(&mut stream);
     stream.set_read_timeout(Some(LIMIT)).expect("a read timeout");
@@ -211,9 +211,9 @@ async fn a_tenant_is_listed_with_its_holdings_before_its_first_request_has_arriv
     listed.expect("it is listed");
 }
 
-/// Each connection kept one response beyond the room, however small its request was.
+/// Each connection kept one response beyond the memory limit, however small its request was.
 #[tokio::test]
-async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {
+async fn unread_responses_to_small_queries_stop_at_the_memory_limit_of_their_tenant() {
     let it = Fixture::start(1, &[]).await;
     let group = |number: usize| {
         let name = StrBytes::from_string(number.to_string());
@@ -240,7 +240,7 @@ async fn unread_answers_to_small_queries_stop_at_the_room_of_their_tenant() {
 
 /// A fetch returns its first batch at any size, and each connection copied that batch to the heap.
 #[tokio::test]
-async fn unread_copies_of_a_huge_batch_stop_at_the_room_of_their_tenant() {
+async fn unread_copies_of_a_huge_batch_stop_at_the_memory_limit_of_their_tenant() {
     let settings = [("message.max.bytes", "9000000"), ("connection.stall.timeout.ms", "3600000")];
     let it = Fixture::start(0, &settings).await;
     let written = it.ada().call(9, &one_record_of(LOGS, &vec![b'x'; 8_000_000], 30_000));
@@ -296,7 +296,7 @@ async fn slow_readers_of_a_huge_record_take_turns_and_stay_connected() {
 }
 
 #[test]
-fn replication_goes_on_while_clients_at_the_same_address_have_no_room() {
+fn replication_continues_while_clients_at_the_same_address_have_no_headroom() {
     let cluster = Cluster::start_with(3, |_, properties| {
         properties
             .set("client.memory.max.bytes", &BUDGET.to_string())
@@ -433,7 +433,8 @@ async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_com
 
 /// In version 0, each partition gets a batch even if that exceeds the partition's limit.
 #[tokio::test]
-async fn an_old_fetch_that_repeats_a_partition_stops_at_the_room_and_at_the_limit_of_fetches() {
+async fn an_old_fetch_that_repeats_a_partition_stops_at_the_memory_limit_and_at_the_limit_of_fetches()
+ {
     let room = BUDGET / 2;
     for (fetch_max_bytes, bytes_max) in [("57671680", room), ("1000000", 1_600_000)] {
         let it = Fixture::start(1, &[("fetch.max.bytes", fetch_max_bytes)]).await;

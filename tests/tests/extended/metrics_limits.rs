@@ -91,13 +91,13 @@ async fn beyond_the_limit_a_page_lists_the_groups_with_the_most_lag() {
 
 #[test]
 fn one_broker_lists_each_partition_even_without_a_leader() {
-    let mut watched = ConsoleCluster::start(short_timeouts);
-    watched.run("topic create shared --replica-assignment 2:1");
-    watched.run("topic create alone --replica-assignment 3 -c min.insync.replicas=1");
-    watched.cluster.brokers[2].kill();
+    let mut fixture = ConsoleCluster::start(short_timeouts);
+    fixture.run("topic create shared --replica-assignment 2:1");
+    fixture.run("topic create alone --replica-assignment 3 -c min.insync.replicas=1");
+    fixture.cluster.brokers[2].kill();
     let leaders = |topic: &str| {
         let name = format!("sapwood_partition_leader{{topic=\"{topic}\",partition=\"0\"}}");
-        [1, 2].map(|id| Samples::of(watched.http(id)).expect("the page").get(&name))
+        [1, 2].map(|id| Samples::of(fixture.http(id)).expect("the page").get(&name))
     };
     let is_leaderless = || (leaders("alone") == [Some(-1.0), None]).then_some(());
     wait::until("the loss of the leader", LIMIT, is_leaderless)

@@ -69,7 +69,7 @@ async fn a_folder_keeps_the_contract_and_no_empty_directories() {
 }
 
 #[tokio::test]
-async fn an_unmounted_folder_takes_no_records_and_reports_none_as_missing() {
+async fn an_unmounted_folder_accepts_no_records_and_reports_none_as_missing() {
     let (dir, store) = folder_with_backup().await;
     fs::rename(dir.path().join("backups/cluster/1"), dir.path().join("backups/.sapwood-1"))
         .expect("only a directory and a temporary file remain");

@@ -25,7 +25,7 @@ const AMERICA: &str = "logs.production.kubernetes.ingress-nginx.frontend.america
 const HOSTILE: &str = "\x1b[8m\x1b_0\x1b\\\x1b[35m日本語のとても長いグループの名前日本語のとても長いグループの名前\u{202e}-and-a-long-tail";
 
 /// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE`, `SCHEMA` and `LOG` stand for
-/// those of the [`Desk`].
+/// those of the [`Fixture`].
 const COMMANDS: &[&str] = &[
     "acl create --allow NAME --operation read --topic TOPIC",
     "acl list",
@@ -90,7 +90,7 @@ const COMMANDS: &[&str] = &[
 const UNCHECKED: &[&str] = &[
     // This has a layout and tests of its own.
     "doctor",
-    // These print a line for each batch, or commands that must stay in one piece.
+    // These print a line for each batch, or commands that must stay on one line.
     "log dump",
     "migrate",
     "server restore",
@@ -100,25 +100,25 @@ const UNCHECKED: &[&str] = &[
 ];
 
 /// A user's home directory, and the cluster that the commands go to.
-struct Desk {
+struct Fixture {
     home: TempDir,
     brokers: String,
     log: String,
 }
 
-impl Desk {
+impl Fixture {
     fn at(brokers: String) -> Self {
         Self { home: TempDir::new().expect("a directory"), brokers, log: String::new() }
     }
 
     /// Fills a broker with long and hostile names.
-    fn furnished(broker: &Sapwood) -> Self {
+    fn populated(broker: &Sapwood) -> Self {
         let log = broker.properties().log_dir().join(format!("{EUROPE}-0")).display().to_string();
-        let desk = Self { log, ..Self::at(broker.address().to_string()) };
-        desk.run(&format!("topic create TOPIC {AMERICA} -p 3 -c retention.ms=3d"));
-        desk.produce("TOPIC -p 0 -X client.id=NAME", 1500);
-        desk.run("topic consume TOPIC -g NAME -o start -n 1");
-        desk
+        let fixture = Self { log, ..Self::at(broker.address().to_string()) };
+        fixture.run(&format!("topic create TOPIC {AMERICA} -p 3 -c retention.ms=3d"));
+        fixture.produce("TOPIC -p 0 -X client.id=NAME", 1500);
+        fixture.run("topic consume TOPIC -g NAME -o start -n 1");
+        fixture
     }
 
     fn file(&self) -> String {
@@ -214,10 +214,10 @@ fn assert_fits(line: &str, screen: &vt100::Screen) {
 
 #[test]
 fn every_command_with_a_table_is_listed_here() {
-    let desk = Desk::at(String::new());
-    desk.run("man FILE");
+    let fixture = Fixture::at(String::new());
+    fixture.run("man FILE");
     let mut missing = BTreeSet::new();
-    for page in std::fs::read_dir(desk.file()).expect("the manual").flatten() {
+    for page in std::fs::read_dir(fixture.file()).expect("the manual").flatten() {
         let name = page.file_name().to_string_lossy().replace("sapwood-", "").replace(".1", "-");
         let dashed = |line: &str| format!("{}-", line.replace(' ', "-"));
         let is_listed = COMMANDS.iter().any(|line| dashed(line).starts_with(&name))
@@ -240,27 +240,27 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
         properties.set("schema.registry.enable", "true");
     })
     .expect("a broker");
-    let desk = Desk::furnished(&broker);
-    desk.run(&format!("topic delete {AMERICA} -y"));
-    desk.run("quota set --client NAME --produce 10MB --fetch 20MB");
-    desk.run("queue create jobs");
-    desk.run(&format!("user create {EUROPE} --password secret"));
-    desk.run(&format!("profile create long -b {EUROPE}:1,{AMERICA}:2 -X client.id=NAME"));
-    desk.run(&format!("link create old --source {} --skip-acls", source.address()));
-    std::fs::write(desk.schema(), r#""string""#).expect("a file");
-    desk.run("schema register TOPIC SCHEMA");
+    let fixture = Fixture::populated(&broker);
+    fixture.run(&format!("topic delete {AMERICA} -y"));
+    fixture.run("quota set --client NAME --produce 10MB --fetch 20MB");
+    fixture.run("queue create jobs");
+    fixture.run(&format!("user create {EUROPE} --password secret"));
+    fixture.run(&format!("profile create long -b {EUROPE}:1,{AMERICA}:2 -X client.id=NAME"));
+    fixture.run(&format!("link create old --source {} --skip-acls", source.address()));
+    std::fs::write(fixture.schema(), r#""string""#).expect("a file");
+    fixture.run("schema register TOPIC SCHEMA");
     let mut bank = RawProducer::connect(broker.address(), "bank", EUROPE);
     let producer = bank.init(600_000);
     assert_eq!(bank.write(producer, 0), protocol::ErrorCode::None);
     let file = format!("topics:\n  - name: {AMERICA}\n    partitions: 2\n");
-    std::fs::write(desk.file(), file).expect("a file");
+    std::fs::write(fixture.file(), file).expect("a file");
 
     for line in COMMANDS {
         let running = [("", 80), ("", 160), (" -o wide", 80)].map(|(options, columns)| {
-            let command = without_notes(&desk.command(&format!("{line}{options}")));
+            let command = without_notes(&fixture.command(&format!("{line}{options}")));
             (options, Terminal::start(command, columns, ROWS).expect("a terminal"))
         });
-        let piped = CmdOutput::by(&mut desk.command(line)).expect("sapwood runs").out;
+        let piped = CmdOutput::by(&mut fixture.command(line)).expect("sapwood runs").out;
         assert!(!piped.contains(['\x1b', '…']) && !piped.contains("-o wide"), "{line}:\n{piped}");
         for (options, mut terminal) in running {
             terminal.wait().expect("the command ends");
@@ -272,49 +272,49 @@ fn every_table_fits_the_terminal_and_pipes_stay_plain() {
 #[test]
 fn a_narrow_table_keeps_names_apart_and_says_what_it_hides() {
     let broker = Sapwood::start().expect("a broker");
-    let desk = Desk::furnished(&broker);
-    let topics = desk.show("topic list", 80);
+    let fixture = Fixture::populated(&broker);
+    let topics = fixture.show("topic list", 80);
     let text = topics.contents();
     assert!(text.contains("europe") && text.contains("america"), "{text}");
     assert!(text.ends_with("-o wide shows the full names"), "{text}");
-    assert!(desk.show("topic list -o wide", 120).contents().contains(AMERICA));
+    assert!(fixture.show("topic list -o wide", 120).contents().contains(AMERICA));
 
-    let lag = desk.show("group describe NAME", 80);
+    let lag = fixture.show("group describe NAME", 80);
     assert_fits("group describe", &lag);
     assert!(lag.contents().contains("1,499"), "{}", lag.contents());
-    let clients = desk.show("client list", 80).contents();
+    let clients = fixture.show("client list", 80).contents();
     assert!(clients.contains("IN/s") && clients.contains("and: "), "{clients}");
-    assert!(desk.run("client list").out.contains("IN-BYTES-S"));
+    assert!(fixture.run("client list").out.contains("IN-BYTES-S"));
 
     let setting = "topic config get TOPIC retention.ms";
-    let shown = desk.show(setting, 80).contents();
+    let shown = fixture.show(setting, 80).contents();
     assert_eq!(shown, "KEY           VALUE  SOURCE\nretention.ms  3d     topic");
-    let piped = desk.run(setting).out;
+    let piped = fixture.run(setting).out;
     assert_eq!(piped, "KEY           VALUE      SOURCE\nretention.ms  259200000  topic\n");
 }
 
 #[test]
 fn states_have_colours_unless_the_user_declines_them() {
     let broker = Sapwood::start().expect("a broker");
-    let desk = Desk::at(broker.address().to_string());
-    desk.run("topic create stuck");
-    assert_eq!(colour_of(&desk.show("cluster health", 80), "yes"), GREEN);
-    assert_eq!(colour_of(&desk.show("topic list", 80), "stuck"), Color::Default);
+    let fixture = Fixture::at(broker.address().to_string());
+    fixture.run("topic create stuck");
+    assert_eq!(colour_of(&fixture.show("cluster health", 80), "yes"), GREEN);
+    assert_eq!(colour_of(&fixture.show("topic list", 80), "stuck"), Color::Default);
 
-    let mut declined = desk.command("cluster health");
+    let mut declined = fixture.command("cluster health");
     declined.env("NO_COLOR", "1");
-    for screen in [screen_of(declined, 80), desk.show("cluster health --color never", 80)] {
+    for screen in [screen_of(declined, 80), fixture.show("cluster health --color never", 80)] {
         assert!(screen.contents().contains("yes"), "{}", screen.contents());
         let is_plain = |it: &vt100::Cell| it.fgcolor() == Color::Default && !it.bold() && !it.dim();
         assert!(cells(&screen).all(is_plain));
     }
-    assert!(desk.run("cluster health --color always").out.contains("  \x1b[32myes\x1b[39m"));
-    assert!(!desk.run("cluster health --color always -o json").out.contains('\x1b'));
+    assert!(fixture.run("cluster health --color always").out.contains("  \x1b[32myes\x1b[39m"));
+    assert!(!fixture.run("cluster health --color always -o json").out.contains('\x1b'));
 }
 
 #[test]
 fn doctor_colours_the_commands_in_its_advice() {
-    let screen = Desk::at("127.0.0.1:1".into()).show("doctor --timeout 1s", 80);
+    let screen = Fixture::at("127.0.0.1:1".into()).show("doctor --timeout 1s", 80);
     assert_eq!(colour_of(&screen, "sapwood dev"), BLUE);
     assert_eq!(colour_of(&screen, "is a broker running"), Color::Default);
 }
@@ -322,15 +322,15 @@ fn doctor_colours_the_commands_in_its_advice() {
 #[test]
 fn a_watched_table_follows_the_size_of_the_window() {
     let broker = Sapwood::start().expect("a broker");
-    let desk = Desk::furnished(&broker);
-    let watch = desk.command("group lag --topics --watch --interval 300ms");
+    let fixture = Fixture::populated(&broker);
+    let watch = fixture.command("group lag --topics --watch --interval 300ms");
     let terminal = Terminal::start(watch, 400, 24).expect("a terminal");
     terminal.wait_for("the full name", |text| text.contains(EUROPE)).expect("it is shown");
     terminal.resize(80, 24).expect("a smaller window");
     terminal.wait_for("a hint", |text| text.contains("-o wide")).expect("it is shown");
 
     let health =
-        Terminal::start(desk.command("cluster health --watch"), 80, 5).expect("a terminal");
+        Terminal::start(fixture.command("cluster health --watch"), 80, 5).expect("a terminal");
     let is_clipped = |text: &str| text.starts_with("CHECK") && text.contains("more lines");
     health.wait_for("the headings", is_clipped).expect("they stay on the screen");
     assert_eq!(colour_of(&health.screen(), "yes"), GREEN);
@@ -339,41 +339,41 @@ fn a_watched_table_follows_the_size_of_the_window() {
 #[test]
 fn the_rate_of_a_hot_partition_stands_out() {
     let broker = Sapwood::start().expect("a broker");
-    let desk = Desk::at(broker.address().to_string());
-    desk.run("topic create logs -p 3");
+    let fixture = Fixture::at(broker.address().to_string());
+    fixture.run("topic create logs -p 3");
     wait::until_slowly("a hot partition", LIMIT, || {
-        desk.produce("logs -p 1", 2000);
-        let screen = desk.show("topic describe logs", 80);
+        fixture.produce("logs -p 1", 2000);
+        let screen = fixture.show("topic describe logs", 80);
         cells(&screen).any(|cell| cell.fgcolor() == AMBER).then_some(())
     })
     .expect("it is highlighted");
-    let described = desk.run("topic describe logs --rates -o json").out;
+    let described = fixture.run("topic describe logs --rates -o json").out;
     let described: serde_json::Value = serde_json::from_str(&described).expect("JSON");
     let rate = |partition: usize| described[0]["partitions"][partition]["in_bytes_s"].as_u64();
     assert!(rate(1) > rate(0), "{described}");
-    assert!(!desk.run("topic describe logs -o json").out.contains("in_bytes_s"));
+    assert!(!fixture.run("topic describe logs -o json").out.contains("in_bytes_s"));
 }
 
 #[test]
 fn the_errors_of_admin_commands_are_not_listed_as_those_of_clients() {
     let broker = Sapwood::start().expect("a broker");
-    let desk = Desk::at(broker.address().to_string());
-    desk.run("topic create logs");
-    desk.run("topic create logs --if-not-exists");
-    assert_eq!(desk.run("client list --errors --all -o name").out, "sapwood\n");
-    assert_eq!(desk.run("client list --errors -o name").out, "");
+    let fixture = Fixture::at(broker.address().to_string());
+    fixture.run("topic create logs");
+    fixture.run("topic create logs --if-not-exists");
+    assert_eq!(fixture.run("client list --errors --all -o name").out, "sapwood\n");
+    assert_eq!(fixture.run("client list --errors -o name").out, "");
 }
 
 #[test]
 fn a_single_replica_causes_a_warning_in_a_cluster_and_is_red_without_its_broker() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let desk = Desk::at(cluster.bootstrap());
-    assert_eq!(desk.run("topic create safe").err, "");
-    let warning = desk.run("topic create single -r 1 -p 3").err;
+    let fixture = Fixture::at(cluster.bootstrap());
+    assert_eq!(fixture.run("topic create safe").err, "");
+    let warning = fixture.run("topic create single -r 1 -p 3").err;
     assert!(warning.starts_with("warning: topics with a single replica are lost"), "{warning}");
     cluster.brokers[2].stop().expect("a broker stops");
     let shown = wait::until_slowly("an offline partition", LIMIT, || {
-        Some(desk.show("topic list", 80)).filter(|it| it.contents().contains("1 of 3 offline"))
+        Some(fixture.show("topic list", 80)).filter(|it| it.contents().contains("1 of 3 offline"))
     });
     assert_eq!(colour_of(&shown.expect("it is listed"), "1 of 3 offline"), RED);
 }

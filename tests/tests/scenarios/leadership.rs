@@ -1,4 +1,4 @@
-//! Planned changes of leader, and cuts of the network, under clients that write with `acks=1`.
+//! Planned changes of leader, and network partitions, under clients that write with `acks=1`.
 
 use sapwood_tests::sim::PartialFailure::{Cuts, Handovers};
 use sapwood_tests::sim::Scale::Partial;
@@ -10,13 +10,13 @@ fn planned_changes_lose_and_double_nothing() {
 }
 
 #[test]
-fn cuts_keep_no_client_from_a_working_leader() {
-    check_seeds("cuts_keep", &(0..Cuts.cases()), Partial(Cuts));
+fn network_partitions_keep_no_client_from_a_working_leader() {
+    check_seeds("network_partitions_keep", &(0..Cuts.cases()), Partial(Cuts));
 }
 
 #[test]
 #[ignore = "soak tier"]
-fn five_thousand_seeds_pass_with_handovers_and_cuts() {
+fn five_thousand_seeds_pass_with_handovers_and_network_partitions() {
     check_seeds("planned_changes", &(0..2_500), Partial(Handovers));
-    check_seeds("cuts_keep", &(0..2_500), Partial(Cuts));
+    check_seeds("network_partitions_keep", &(0..2_500), Partial(Cuts));
 }

@@ -7,8 +7,8 @@ use sapwood_tests::sim::Scale::Partial;
 use sapwood_tests::sim::check_seeds;
 
 #[test]
-fn a_sick_node_does_not_stop_the_healthy_ones() {
-    check_seeds("sick_node", &(0..GrayFailure.cases() / 2), Partial(GrayFailure));
+fn a_gray_failure_does_not_stop_the_healthy_nodes() {
+    check_seeds("gray_failure", &(0..GrayFailure.cases() / 2), Partial(GrayFailure));
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn tiered_features_lose_no_record() {
 #[test]
 #[ignore = "soak tier"]
 fn every_case_passes_with_many_seeds() {
-    check_seeds("sick_node", &(0..1_000), Partial(GrayFailure));
+    check_seeds("gray_failure", &(0..1_000), Partial(GrayFailure));
     check_seeds("damaged_file", &(0..8_000), Partial(Damage));
     check_seeds("budgets_bound", &(0..100), Partial(Budgets));
     check_seeds("deleted_topic", &(0..1_000), Partial(Undelete));

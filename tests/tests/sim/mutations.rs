@@ -76,7 +76,7 @@ fn test_of(by: By) -> &'static str {
         By::Registry => "registered_schemas",
         By::Queues => "queues_hand_out_work",
         By::Handovers => "planned_changes",
-        By::Cuts => "cuts_keep",
+        By::Cuts => "network_partitions_keep",
         By::DamagedObjects => "damaged_objects",
     }
 }

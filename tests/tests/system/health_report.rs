@@ -19,7 +19,7 @@ use sapwood_tests::process::{
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::test_client::TestClient;
 
-/// The promise is two minutes. The rest is for a loaded machine.
+/// The guarantee is two minutes. The rest is for a loaded machine.
 const LIMIT: Duration = Duration::from_secs(240);
 /// The number of seconds after which a writer is steady, and a group more than an experiment.
 const WARM_UP_SECONDS: usize = 60;
@@ -31,7 +31,7 @@ const HANGING: &str = "Group indexer has never committed";
 const LOSS: &str = "Group archiver has lost 50 records of topic audit";
 
 /// A secured broker, and the shippers that write to it while the test waits.
-struct Site {
+struct Deployment {
     broker: Sapwood,
     http: SocketAddr,
     firewall: RawClient,
@@ -39,7 +39,7 @@ struct Site {
     seconds: usize,
 }
 
-impl Site {
+impl Deployment {
     fn start() -> Self {
         let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         let broker = Sapwood::start_with(|properties| {
@@ -49,16 +49,16 @@ impl Site {
         });
         let broker = broker.expect("a broker");
         let firewall = RawClient::connect(broker.address());
-        let site = Self { broker, http, firewall, is_firewall_on: true, seconds: 0 };
+        let deployment = Self { broker, http, firewall, is_firewall_on: true, seconds: 0 };
         // The records of the firewall are dated 1970.
-        site.run("topic create web mail firewall audit notes -c retention.ms=-1");
-        site.run("user create web --password rotated");
+        deployment.run("topic create web mail firewall audit notes -c retention.ms=-1");
+        deployment.run("user create web --password rotated");
         for user in ["mail", "ops", "guest"] {
-            site.run(&format!("user create {user} --password secret"));
+            deployment.run(&format!("user create {user} --password secret"));
         }
-        site.run("acl create --allow web --producer --topic web");
-        site.run("acl create --allow guest --operation describe --cluster");
-        site
+        deployment.run("acl create --allow web --producer --topic web");
+        deployment.run("acl create --allow guest --operation describe --cluster");
+        deployment
     }
 
     fn at(&self) -> String {
@@ -138,56 +138,56 @@ impl Site {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_broken_pipeline_is_named_until_it_is_repaired() {
-    let mut site = Site::start();
-    let indexer =
-        site.join("firewall", ConsumerOptions { auto_commit: None, ..Member::options("indexer") });
-    site.write("audit", 10);
-    let archiver = site.join("audit", Member::options("archiver"));
+    let mut deployment = Deployment::start();
+    let indexer = deployment
+        .join("firewall", ConsumerOptions { auto_commit: None, ..Member::options("indexer") });
+    deployment.write("audit", 10);
+    let archiver = deployment.join("audit", Member::options("archiver"));
     // A developer's experiment is not a pipeline.
-    site.write("notes", 2);
-    site.run("topic consume notes -g experiment -o start -n 1");
+    deployment.write("notes", 2);
+    deployment.run("topic consume notes -g experiment -o start -n 1");
 
-    while site.seconds < WARM_UP_SECONDS {
-        site.tick();
+    while deployment.seconds < WARM_UP_SECONDS {
+        deployment.tick();
     }
     let refused = [OLD_PASSWORD, MISSING_ACL];
-    let rows = site.await_health_report(&refused, &refused);
-    site.follow_advice(&rows, MISSING_ACL, "");
+    let rows = deployment.await_health_report(&refused, &refused);
+    deployment.follow_advice(&rows, MISSING_ACL, "");
 
-    site.is_firewall_on = false;
+    deployment.is_firewall_on = false;
     archiver.close().await.expect("it stops");
-    site.write("audit", 50);
-    site.run("topic trim audit --offset 60 -y");
+    deployment.write("audit", 50);
+    deployment.run("topic trim audit --offset 60 -y");
     let broken = [OLD_PASSWORD, LOSS, SILENT, HANGING];
-    let rows = site.await_health_report(&broken, &broken);
+    let rows = deployment.await_health_report(&broken, &broken);
     assert!(rows.iter().any(|row| row.starts_with("deleted unread | error")), "{rows:#?}");
     assert!(rows.iter().any(|row| row.starts_with("stopped group | ok | Group experiment")));
-    assert!(!site.page("ops", "/").contains(HEALTHY));
+    assert!(!deployment.page("ops", "/").contains(HEALTHY));
     assert!(
-        site.page("ops", "/brokers").contains(OLD_PASSWORD),
+        deployment.page("ops", "/brokers").contains(OLD_PASSWORD),
         "the banner has the worst problem"
     );
-    assert!(site.problems() >= 4.0);
-    let restricted = site.page("guest", "/");
+    assert!(deployment.problems() >= 4.0);
+    let restricted = deployment.page("guest", "/");
     assert!(restricted.contains(OLD_PASSWORD), "{restricted}");
     for hidden in ["firewall", "indexer", "archiver"] {
         assert!(!restricted.contains(hidden), "{hidden} is in {restricted}");
     }
 
     let mut command = sapwood_command().expect("the binary");
-    command.args(["doctor", "-b", &site.at()]);
+    command.args(["doctor", "-b", &deployment.at()]);
     let mut terminal = Terminal::start(command, 80, 100).expect("a terminal");
     assert_eq!(terminal.wait().expect("it ends").code(), Some(10));
     let screen = terminal.text();
     assert!(screen.starts_with("Something is broken."), "{screen}");
     assert!(screen.lines().all(|line| line.chars().count() <= 80), "{screen}");
 
-    site.follow_advice(&rows, OLD_PASSWORD, " --password secret");
-    site.follow_advice(&rows, LOSS, "");
-    site.is_firewall_on = true;
+    deployment.follow_advice(&rows, OLD_PASSWORD, " --password secret");
+    deployment.follow_advice(&rows, LOSS, "");
+    deployment.is_firewall_on = true;
     indexer.close().await.expect("it stops");
-    let _indexer = site.join("firewall", Member::options("indexer"));
+    let _indexer = deployment.join("firewall", Member::options("indexer"));
     let remembered = "Group archiver lost 50 records";
-    site.await_health_report(&[HEALTHY, remembered], &["pipelines | ok | Clients write to"]);
-    assert_eq!(site.problems(), 0.0);
+    deployment.await_health_report(&[HEALTHY, remembered], &["pipelines | ok | Clients write to"]);
+    assert_eq!(deployment.problems(), 0.0);
 }

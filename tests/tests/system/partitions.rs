@@ -45,9 +45,9 @@ fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
     chaos_test.end();
 }
 
-/// Cuts the network in the directions that `flows` returns, waits until clients continue, and checks
-/// the results.
-fn survives_cut(flows: impl FnOnce(&ChaosTest) -> BTreeSet<Flow>) {
+/// Partitions the network in the directions that `flows` returns, waits until clients continue, and
+/// checks the results.
+fn survives_network_partition(flows: impl FnOnce(&ChaosTest) -> BTreeSet<Flow>) {
     let mut chaos_test = ChaosTest::begin();
     let flows = flows(&chaos_test);
     chaos_test.lab.network.cut(flows).expect("the network is cut");
@@ -61,7 +61,7 @@ fn survives_cut(flows: impl FnOnce(&ChaosTest) -> BTreeSet<Flow>) {
 fn a_leader_that_can_only_receive_is_replaced() {
     let is_sent =
         |chaos_test: &ChaosTest| chaos_test.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
-    survives_cut(is_sent);
+    survives_network_partition(is_sent);
 }
 
 #[test]
@@ -69,12 +69,12 @@ fn a_leader_that_can_only_send_is_replaced() {
     let comes = |chaos_test: &ChaosTest| {
         chaos_test.others(LEADER).iter().map(|from| (*from, LEADER)).collect()
     };
-    survives_cut(comes);
+    survives_network_partition(comes);
 }
 
 #[test]
-fn a_cut_between_two_of_three_brokers_does_not_stop_the_cluster() {
-    survives_cut(|_| between(&[LEADER], &[Host(2)]));
+fn a_network_partition_between_two_of_three_brokers_does_not_stop_the_cluster() {
+    survives_network_partition(|_| between(&[LEADER], &[Host(2)]));
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn with_two_log_dirs(host: Host, properties: &mut Properties) {
 }
 
 /// Previously, writes to the partitions on the full disk were refused until an operator freed
-/// space, although other brokers had room.
+/// space, although other brokers had free space.
 #[test]
 fn partitions_on_a_full_disk_are_led_by_other_brokers() {
     let mut chaos_test = ChaosTest::begin_with(with_two_log_dirs);

@@ -11,25 +11,25 @@ use sapwood_tests::raw_client::RawClient;
 #[tokio::test]
 #[ignore = "slow: restarts three brokers, one at a time"]
 async fn events_outlast_a_rolling_restart() {
-    let mut watched = ConsoleCluster::start(|_, _| ());
-    watched.create("orders", 1, &[1, 2, 3]).await;
+    let mut fixture = ConsoleCluster::start(|_, _| ());
+    fixture.create("orders", 1, &[1, 2, 3]).await;
     for id in 1..=3 {
-        watched.cluster.brokers[id - 1].kill();
-        watched.shows(id % 3 + 1, "/events", &format!("Broker {id} left the ISR"));
-        watched.cluster.brokers[id - 1].restart().expect("it starts");
+        fixture.cluster.brokers[id - 1].kill();
+        fixture.shows(id % 3 + 1, "/events", &format!("Broker {id} left the ISR"));
+        fixture.cluster.brokers[id - 1].restart().expect("it starts");
         let events = format!(
             r"Broker {id} left the ISR of 1 partition: orders-0\. .* Topic orders was created .* copied the earlier"
         );
-        let page = watched.shows(id, "/events", &events);
+        let page = fixture.shows(id, "/events", &events);
         assert_eq!(page.matches("was created").count(), 1, "{page}");
-        watched.shows(id, "/", &first(HEALTHY));
+        fixture.shows(id, "/", &first(HEALTHY));
     }
 }
 
 #[tokio::test]
 async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() {
     let users = SocketAddr::from(([127, 0, 0, 1], free_port()));
-    let mut watched = ConsoleCluster::start(|id, properties| {
+    let mut fixture = ConsoleCluster::start(|id, properties| {
         properties
             .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
             .set("super.users", "User:ANONYMOUS");
@@ -44,17 +44,17 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
             properties.set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256");
         }
     });
-    watched.run("user create ada --password hers");
-    watched.run("acl create --allow ada --operation describe --cluster");
-    watched.run("acl create --allow ada --operation describe --topic orders");
-    watched.run("user create eve --password hers");
-    watched.run("acl create --allow eve --operation read --topic orders");
-    watched.create("secret", 1, &[3]).await;
-    watched.create("orders", 1, &[3]).await;
-    watched.run("topic consume secret -g secret-readers -n 1");
-    watched.run("topic alter orders -c retention.ms=7654321");
-    watched.run("topic alter secret -c retention.ms=7654321");
-    watched.cluster.brokers[2].kill();
+    fixture.run("user create ada --password hers");
+    fixture.run("acl create --allow ada --operation describe --cluster");
+    fixture.run("acl create --allow ada --operation describe --topic orders");
+    fixture.run("user create eve --password hers");
+    fixture.run("acl create --allow eve --operation read --topic orders");
+    fixture.create("secret", 1, &[3]).await;
+    fixture.create("orders", 1, &[3]).await;
+    fixture.run("topic consume secret -g secret-readers -n 1");
+    fixture.run("topic alter orders -c retention.ms=7654321");
+    fixture.run("topic alter secret -c retention.ms=7654321");
+    fixture.cluster.brokers[2].kill();
 
     let events = r"The configuration of topic orders changed\..* Topic orders was created with 1 partition and replication factor 1\. Probably requested by User:ANONYMOUS\.";
     for (path, pattern) in [
@@ -65,18 +65,18 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
         ("/events", events),
         ("/events?q=secre", "There are no events to show"),
     ] {
-        let text = watched.shows_to("ada:hers", 1, path, pattern);
+        let text = fixture.shows_to("ada:hers", 1, path, pattern);
         assert!(!text.contains("secret") && !text.contains("7654321"), "{path}: {text}");
     }
 
-    let text = watched.shows_to("eve:hers", 1, "/topics/orders/records", "cannot be read");
+    let text = fixture.shows_to("eve:hers", 1, "/topics/orders/records", "cannot be read");
     assert!(!text.to_lowercase().contains("broker") && !text.contains("offline"), "{text}");
 
     let request = QueryConsole { question: r#""Report""#.into() };
     let refused = RawClient::log_in(users, "ada", "hers").call(0, &request);
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
     assert!(refused.content.is_none());
-    let allowed = RawClient::connect(watched.cluster.brokers[0].address()).call(0, &request);
+    let allowed = RawClient::connect(fixture.cluster.brokers[0].address()).call(0, &request);
     assert!(allowed.content.flatten().is_some());
 }
 

@@ -1,8 +1,8 @@
 //! Clusters of broker processes, with our own client.
 
 mod console;
+mod diagnostics;
 mod group_features;
-mod guard_rails;
 mod leadership;
 mod links;
 mod mass_deletion;
@@ -48,8 +48,9 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     let alone = cluster.brokers[0].address().to_string();
     let health =
         || CmdOutput::by_sapwood(&["cluster", "health", "--brokers", &alone]).expect("output");
-    let is_told = || health().out.contains("no majority of the controllers responds").then_some(());
-    let noticed = wait::until("the isolation to be noticed", Duration::from_secs(30), is_told);
+    let is_reported =
+        || health().out.contains("no majority of the controllers responds").then_some(());
+    let noticed = wait::until("the isolation to be noticed", Duration::from_secs(30), is_reported);
     let last = health();
     others.iter().copied().for_each(signal::thaw);
     noticed.unwrap_or_else(|late| panic!("{late:?}, {last:?}"));
@@ -143,8 +144,8 @@ fn a_damaged_segment_is_restored_from_another_replica() {
         let whole = data().expect("the first segment is full");
         let file = fs::OpenOptions::new().write(true).open(&path).expect("the segment exists");
         file.write_all_at(&[!whole[500_000]], 500_000).expect("overwrite a byte");
-        let is_mended = || (data().as_ref() == Some(&whole)).then_some(());
-        wait::until("the segment to be repaired", Duration::from_secs(60), is_mended)
+        let is_repaired = || (data().as_ref() == Some(&whole)).then_some(());
+        wait::until("the segment to be repaired", Duration::from_secs(60), is_repaired)
             .unwrap_or_else(|late| panic!("broker {broker}: {late:?}"));
     }
 }

@@ -9,7 +9,7 @@ use sapwood_tests::fixtures::log_viewer::{numbers, start};
 use super::console_client::{ConsoleClient, assert_fails, between, escape, text};
 
 /// Follows a search through all its pages. Returns the numbers in the values, and the number of
-/// pages that were cut short.
+/// pages that were truncated.
 pub(super) fn search(console_client: &ConsoleClient, query: &str) -> (Vec<i32>, usize) {
     let mut found = Vec::new();
     let mut cut_short = 0;
@@ -80,7 +80,7 @@ async fn a_sent_record_can_be_shown_in_every_format() {
 }
 
 #[tokio::test]
-async fn hostile_records_are_escaped_and_cut_off() {
+async fn hostile_records_are_escaped_and_truncated() {
     let (_broker, client, topic, console_client) = start(1).await;
     let record = |value: String| Record::new(topic.clone(), value);
     let flood = (0..20_000).fold(record("flood".into()), |all, n| all.header(format!("h{n}"), "v"));

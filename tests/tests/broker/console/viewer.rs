@@ -101,7 +101,7 @@ async fn a_huge_value_is_not_searched_for_the_usual_columns() {
 }
 
 #[tokio::test]
-async fn searches_that_a_quota_slows_down_leave_room_for_more() {
+async fn searches_that_a_quota_slows_down_leave_capacity_for_more() {
     let (broker, client, topic, console_client) = start(1).await;
     let records = (0..80).map(|_| Record::new(topic.clone(), "x".repeat(100_000)));
     client.write(records).await.expect("records");
@@ -161,7 +161,7 @@ async fn rows_have_levels_and_marks_and_a_click_changes_the_filter() {
 }
 
 #[tokio::test]
-async fn a_filter_and_a_download_see_the_headers_that_a_page_leaves_out() {
+async fn a_filter_and_a_download_see_the_headers_that_a_page_omits() {
     let (_broker, client, topic, console_client) = start(1).await;
     let record = Record::new(topic, "v");
     let record = (0..300).fold(record, |all, n| all.header(format!("h{n}"), "v"));

@@ -86,7 +86,7 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
         let refusal = refusals.iter().find(|refusal| refusal.client.principal == principal);
         refusal.map(|it| it.client.client_id.as_str())
     };
-    assert_eq!(id_of("User:shipper"), Some("raw"), "strangers do not take its name");
+    assert_eq!(id_of("User:shipper"), Some("raw"), "other users do not take its name");
     assert!(refusals.iter().all(|refusal| refusal.client.client_id != "(others)"), "{refusals:#?}");
     assert!(refusals.iter().all(|refusal| !refusal.is_configured_user));
 }

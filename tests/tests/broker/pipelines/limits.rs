@@ -33,7 +33,7 @@ async fn the_time_of_a_file_makes_no_record_expire() {
 }
 
 #[tokio::test]
-async fn no_limit_by_size_takes_records_that_are_younger_than_the_minimum() {
+async fn no_limit_by_size_deletes_records_that_are_younger_than_the_minimum() {
     let mut pipeline = Pipeline::start();
     pipeline.run("topic create budget -c retention.topic.bytes=1MB -c retention.min.ms=6h");
     pipeline.run("topic create size -c segment.bytes=1MiB -c retention.min.ms=6h");
@@ -159,7 +159,7 @@ async fn the_files_of_each_segment_count_against_the_storage_quota() {
 
 /// Before, the throttled topic paused the whole connection, for 11 seconds after each fetch.
 #[tokio::test]
-async fn a_fetch_leaves_out_a_throttled_topic_and_serves_the_others() {
+async fn a_fetch_omits_a_throttled_topic_and_serves_the_others() {
     let pipeline = Pipeline::start();
     pipeline.run("topic create slow fast");
     pipeline.run("quota set --topic slow --fetch 100");

@@ -102,8 +102,8 @@ async fn locks_and_deliveries_are_raised_and_limited_without_a_restart() {
     let long = [("share.record.lock.duration.ms", "7200000"), ("share.delivery.count.limit", "40")];
     queue.set(&long).await.expect("they are valid");
     let await_lock = |ada: &mut Worker, lock| {
-        let is_told = || (ada.fetch(1, 10).acquisition_lock_timeout_ms == lock).then_some(());
-        wait::until("the new lock", LIMIT, is_told).expect("it applies");
+        let is_reported = || (ada.fetch(1, 10).acquisition_lock_timeout_ms == lock).then_some(());
+        wait::until("the new lock", LIMIT, is_reported).expect("it applies");
     };
     await_lock(&mut ada, 7_200_000);
     for count in 2..=30 {

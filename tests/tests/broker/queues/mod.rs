@@ -1,9 +1,9 @@
 //! Share groups, through the wire (docs/guides/queues.md).
 
 mod admin;
+mod dead_letters;
 mod delivery;
 mod features;
-mod letters;
 mod requests;
 
 use std::ops::Range;

@@ -112,7 +112,7 @@ async fn sessions_follow_their_epochs_and_have_limits() {
 }
 
 #[tokio::test]
-async fn a_member_that_does_not_read_its_responses_delays_nobody() {
+async fn a_member_that_does_not_read_its_responses_delays_no_other() {
     let queue = Queue::start(&[]).await;
     let mut ada = queue.join("ada");
     let mut eve = queue.join("eve");

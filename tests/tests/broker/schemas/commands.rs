@@ -18,16 +18,16 @@ const BASKET: &str =
     r#"{"type":"record","name":"Basket","fields":[{"name":"order","type":"Order"}]}"#;
 
 /// A broker with a registry, and a directory for the files of commands.
-struct Desk(Sapwood);
+struct Fixture(Sapwood);
 
-impl Desk {
+impl Fixture {
     fn new() -> Self {
-        let desk = Self(Sapwood::start_with(enable).expect("a broker"));
-        desk.write("order.avsc", ORDER);
-        desk.write("city.avsc", WITH_CITY);
-        desk.write("incompatible.avsc", INCOMPATIBLE);
-        desk.write("basket.avsc", BASKET);
-        desk
+        let fixture = Self(Sapwood::start_with(enable).expect("a broker"));
+        fixture.write("order.avsc", ORDER);
+        fixture.write("city.avsc", WITH_CITY);
+        fixture.write("incompatible.avsc", INCOMPATIBLE);
+        fixture.write("basket.avsc", BASKET);
+        fixture
     }
 
     fn url(&self) -> String {
@@ -77,138 +77,138 @@ const INHERITED: &str = "compatibility,BACKWARD,inherited\nmode,READWRITE,inheri
 
 #[test]
 fn versions_are_registered_listed_and_compared() {
-    let desk = Desk::new();
-    let first = desk.json("schema register orders-value order.avsc");
+    let fixture = Fixture::new();
+    let first = fixture.json("schema register orders-value order.avsc");
     assert_eq!(first, json!({"subject": "orders-value", "version": 1, "id": 1, "format": "AVRO"}));
-    assert_eq!(desk.json("schema register orders-value city.avsc")["version"], 2);
-    assert_eq!(desk.json("schema register orders-value order.avsc"), first);
+    assert_eq!(fixture.json("schema register orders-value city.avsc")["version"], 2);
+    assert_eq!(fixture.json("schema register orders-value order.avsc"), first);
 
-    assert_eq!(desk.run("schema list -o name"), "orders-value\n");
-    assert_eq!(desk.json("schema list")[0]["version"], 2);
-    let by_url = format!("schema list --versions --deleted --registry {}", desk.url());
-    assert_eq!(desk.json(&by_url), desk.contents());
-    assert_eq!(desk.json("schema get orders-value:1")["schema"], ORDER);
-    assert_eq!(desk.run("schema get --id 2"), desk.run("schema get orders-value"));
-    let diff = desk.run("schema diff orders-value");
+    assert_eq!(fixture.run("schema list -o name"), "orders-value\n");
+    assert_eq!(fixture.json("schema list")[0]["version"], 2);
+    let by_url = format!("schema list --versions --deleted --registry {}", fixture.url());
+    assert_eq!(fixture.json(&by_url), fixture.contents());
+    assert_eq!(fixture.json("schema get orders-value:1")["schema"], ORDER);
+    assert_eq!(fixture.run("schema get --id 2"), fixture.run("schema get orders-value"));
+    let diff = fixture.run("schema diff orders-value");
     assert!(diff.starts_with("--- orders-value:1 (id 1)\n+++ orders-value:2 (id 2)\n"), "{diff}");
     assert!(diff.lines().any(|line| line.starts_with('+') && line.contains("city")), "{diff}");
-    assert_eq!(desk.json("schema check")["problems"], json!([]));
+    assert_eq!(fixture.json("schema check")["problems"], json!([]));
 
-    let mistyped = desk.exits(3, "schema get order-value").err;
+    let mistyped = fixture.exits(3, "schema get order-value").err;
     assert!(mistyped.contains("did you mean \"orders-value\"?"), "{mistyped}");
 }
 
 #[test]
 fn an_incompatible_schema_gets_every_reason_with_its_path() {
-    let desk = Desk::new();
-    desk.run("schema register orders-value order.avsc");
-    assert_eq!(desk.json("schema check orders-value city.avsc")["compatible"], true);
+    let fixture = Fixture::new();
+    fixture.run("schema register orders-value order.avsc");
+    assert_eq!(fixture.json("schema check orders-value city.avsc")["compatible"], true);
     for verb in ["check", "register"] {
         let output =
-            desk.exits(1, &format!("schema {verb} orders-value incompatible.avsc -o json"));
+            fixture.exits(1, &format!("schema {verb} orders-value incompatible.avsc -o json"));
         let result: Value = serde_json::from_str(&output.out).expect("JSON");
         let reasons = result["reasons"].as_array().expect("a list");
         assert_eq!(reasons.len(), 2, "{result}");
         assert_ne!(reasons[0]["path"], reasons[1]["path"]);
     }
-    let changed = desk.settings("orders-value --compatibility none");
+    let changed = fixture.settings("orders-value --compatibility none");
     assert_eq!(changed, "compatibility,NONE,own\nmode,READWRITE,inherited\n");
-    desk.run("schema register orders-value incompatible.avsc");
-    assert_eq!(desk.settings("orders-value --unset compatibility"), INHERITED);
+    fixture.run("schema register orders-value incompatible.avsc");
+    assert_eq!(fixture.settings("orders-value --unset compatibility"), INHERITED);
 }
 
 #[test]
 fn a_deletion_needs_confirmation_and_is_soft_unless_it_is_permanent() {
-    let desk = Desk::new();
-    desk.run("schema register orders-value order.avsc");
-    desk.run("schema register orders-value city.avsc");
-    let before = desk.contents();
-    desk.exits(2, "schema delete orders-value");
-    let planned = desk.run("schema delete orders-value:latest --dry-run");
+    let fixture = Fixture::new();
+    fixture.run("schema register orders-value order.avsc");
+    fixture.run("schema register orders-value city.avsc");
+    let before = fixture.contents();
+    fixture.exits(2, "schema delete orders-value");
+    let planned = fixture.run("schema delete orders-value:latest --dry-run");
     assert_eq!(planned, "would delete version 2 of \"orders-value\"\n");
-    assert_eq!(desk.contents(), before);
+    assert_eq!(fixture.contents(), before);
 
-    desk.run("schema delete orders-value:2 -y");
-    assert_eq!(desk.contents()[1]["deleted"], true);
-    desk.run("schema get --id 2");
-    desk.run("schema delete orders-value --permanent -y");
-    assert_eq!(desk.contents(), json!([]));
-    desk.exits(3, "schema get --id 2");
+    fixture.run("schema delete orders-value:2 -y");
+    assert_eq!(fixture.contents()[1]["deleted"], true);
+    fixture.run("schema get --id 2");
+    fixture.run("schema delete orders-value --permanent -y");
+    assert_eq!(fixture.contents(), json!([]));
+    fixture.exits(3, "schema get --id 2");
 }
 
 #[test]
 fn records_are_encoded_and_then_decoded_before_filters_apply() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
-    desk.run("schema register orders-value city.avsc");
-    desk.write("key.avsc", r#""int""#);
-    desk.run("schema register ids key.avsc");
-    desk.write("input", "1|{\"id\":1,\"city\":\"Oslo\"}\n2|{\"id\":2,\"city\":\"Rome\"}\n");
-    desk.run("topic produce orders --schema --key-schema ids:1 -k | --file input");
-    desk.write("input", "plain\n");
-    desk.run("topic produce orders --file input");
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
+    fixture.run("schema register orders-value city.avsc");
+    fixture.write("key.avsc", r#""int""#);
+    fixture.run("schema register ids key.avsc");
+    fixture.write("input", "1|{\"id\":1,\"city\":\"Oslo\"}\n2|{\"id\":2,\"city\":\"Rome\"}\n");
+    fixture.run("topic produce orders --schema --key-schema ids:1 -k | --file input");
+    fixture.write("input", "plain\n");
+    fixture.run("topic produce orders --file input");
 
-    let found = desk.run("topic consume orders -e --where city=Rome -f %k|%v");
+    let found = fixture.run("topic consume orders -e --where city=Rome -f %k|%v");
     assert_eq!(found, r#"2|{"id":2,"city":"Rome"}"#);
-    assert_eq!(desk.run("topic consume orders -e -o 2"), "plain\n");
-    assert_eq!(desk.run("topic consume orders -n 1 --raw -f %v{hex}"), "000000000102084f736c6f");
+    assert_eq!(fixture.run("topic consume orders -e -o 2"), "plain\n");
+    assert_eq!(fixture.run("topic consume orders -n 1 --raw -f %v{hex}"), "000000000102084f736c6f");
 }
 
 #[test]
 fn a_filter_looks_at_a_large_record_and_no_control_reaches_the_terminal() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
     let numbers = json!({"name": "numbers", "type": {"type": "array", "items": "int"}});
     let fields = json!([{"name": "city", "type": "string"}, numbers]);
-    desk.write("a.avsc", &json!({"type": "record", "name": "A", "fields": fields}).to_string());
-    desk.run("schema register orders-value a.avsc");
+    fixture.write("a.avsc", &json!({"type": "record", "name": "A", "fields": fields}).to_string());
+    fixture.run("schema register orders-value a.avsc");
     let mut payload = vec![0, 0, 0, 0, 1, 12];
     payload.extend("Rome\u{9b}".as_bytes());
     // An array of 2^19 zeros, and its end.
     payload.extend([0x80, 0x80, 0x40]);
     payload.resize(payload.len() + (1 << 19) + 1, 0);
     let hex = String::from_iter(payload.iter().map(|byte| format!("{byte:02x}")));
-    desk.write("input", &format!("{hex}\n"));
-    desk.run("topic produce orders -f %v{hex}\\n --file input");
+    fixture.write("input", &format!("{hex}\n"));
+    fixture.run("topic produce orders -f %v{hex}\\n --file input");
 
-    let found = desk.run("topic consume orders -e --where city~Rome");
+    let found = fixture.run("topic consume orders -e --where city~Rome");
     assert!(found.starts_with(r#"{"city":"Rome\u009b","#), "{found:.100}");
 }
 
 #[test]
 fn a_plain_long_is_not_decoded_with_the_schema_of_another_topic() {
-    let desk = Desk::new();
-    desk.write("long.avsc", r#""long""#);
-    desk.run("schema register others-value long.avsc");
-    desk.run("topic create counts -p 1");
-    desk.write("input", "0000000001818101\n");
-    desk.run("topic produce counts -f %v{hex}\\n --file input");
-    assert!(desk.run("topic consume counts -e").starts_with("\0\0\0\0\u{1}"));
+    let fixture = Fixture::new();
+    fixture.write("long.avsc", r#""long""#);
+    fixture.run("schema register others-value long.avsc");
+    fixture.run("topic create counts -p 1");
+    fixture.write("input", "0000000001818101\n");
+    fixture.run("topic produce counts -f %v{hex}\\n --file input");
+    assert!(fixture.run("topic consume counts -e").starts_with("\0\0\0\0\u{1}"));
 }
 
 #[test]
 fn a_filter_fails_if_the_registry_lacks_the_schema_of_a_record() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
-    desk.write("input", "000000000702084f736c6f\n");
-    desk.run("topic produce orders -f %v{hex}\\n --file input");
-    let error = desk.exits(1, "topic consume orders -e --where city=Oslo").err;
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
+    fixture.write("input", "000000000702084f736c6f\n");
+    fixture.run("topic produce orders -f %v{hex}\\n --file input");
+    let error = fixture.exits(1, "topic consume orders -e --where city=Oslo").err;
     assert!(error.contains("the registry has no schema 7"), "{error}");
-    assert!(desk.run("topic consume orders -e --raw --grep Oslo").contains("Oslo"));
+    assert!(fixture.run("topic consume orders -e --raw --grep Oslo").contains("Oslo"));
 }
 
 #[test]
 fn a_reader_warns_if_an_id_has_different_schemas_in_several_contexts() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
-    desk.run("schema register :.j:orders-value order.avsc");
-    desk.run("schema register :.k:orders-value order.avsc");
-    desk.write("input", "{\"id\":1}\n");
-    desk.run("topic produce orders --schema :.j:orders-value --file input");
-    let warnings = || desk.exits(0, "topic consume orders -e").err;
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
+    fixture.run("schema register :.j:orders-value order.avsc");
+    fixture.run("schema register :.k:orders-value order.avsc");
+    fixture.write("input", "{\"id\":1}\n");
+    fixture.run("topic produce orders --schema :.j:orders-value --file input");
+    let warnings = || fixture.exits(0, "topic consume orders -e").err;
     assert!(!warnings().contains("warning"));
 
-    desk.run("schema register :.l:orders-value city.avsc");
+    fixture.run("schema register :.l:orders-value city.avsc");
     let warning = warnings();
     assert!(warning.contains("decoded with that of \":.j:orders-value\""), "{warning}");
 }
@@ -216,46 +216,47 @@ fn a_reader_warns_if_an_id_has_different_schemas_in_several_contexts() {
 /// Regression: the decoder cached a schema by its id alone.
 #[test]
 fn a_key_and_a_value_may_have_the_same_id_in_different_contexts() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
-    desk.write("key.avsc", r#"{"type":"record","name":"K","fields":[{"name":"k","type":"int"}]}"#);
-    desk.run("schema register :.j:orders-key key.avsc");
-    desk.run("schema register :.k:orders-value order.avsc");
-    desk.write("input", "{\"k\":7}|{\"id\":1}\n");
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
+    fixture
+        .write("key.avsc", r#"{"type":"record","name":"K","fields":[{"name":"k","type":"int"}]}"#);
+    fixture.run("schema register :.j:orders-key key.avsc");
+    fixture.run("schema register :.k:orders-value order.avsc");
+    fixture.write("input", "{\"k\":7}|{\"id\":1}\n");
     let schemas = "--key-schema :.j:orders-key --schema :.k:orders-value";
-    desk.run(&format!("topic produce orders {schemas} -k | --file input"));
-    let read = desk.run("topic consume orders -e -f %k%v");
+    fixture.run(&format!("topic produce orders {schemas} -k | --file input"));
+    let read = fixture.run("topic consume orders -e -f %k%v");
     assert!(read.starts_with(r#"{"k":7}{"id":1"#), "{read}");
 }
 
 #[test]
 fn a_record_that_does_not_fit_is_named_by_its_line_and_field() {
-    let desk = Desk::new();
-    desk.run("topic create orders -p 1");
-    desk.run("schema register orders-value city.avsc");
-    desk.write("input", "{\"id\":1,\"city\":\"Oslo\"}\n{\"id\":2,\"city\":3}\n");
-    let error = desk.exits(1, "topic produce orders --schema --file input").err;
+    let fixture = Fixture::new();
+    fixture.run("topic create orders -p 1");
+    fixture.run("schema register orders-value city.avsc");
+    fixture.write("input", "{\"id\":1,\"city\":\"Oslo\"}\n{\"id\":2,\"city\":3}\n");
+    let error = fixture.exits(1, "topic produce orders --schema --file input").err;
     assert!(error.contains("line 2") && error.contains("city"), "{error}");
-    assert_eq!(desk.run("topic consume orders -e").lines().count(), 1);
-    desk.exits(3, "topic produce orders --key-schema --file input");
+    assert_eq!(fixture.run("topic consume orders -e").lines().count(), 1);
+    fixture.exits(3, "topic produce orders --key-schema --file input");
 }
 
 #[test]
 fn a_protobuf_message_is_selected_by_its_name() {
-    let desk = Desk::new();
-    desk.run("topic create events -p 1");
+    let fixture = Fixture::new();
+    fixture.run("topic create events -p 1");
     let text = r#"syntax = "proto3"; message A { int32 a = 1; } message B { string b = 1; }"#;
-    desk.write("events", text);
-    assert_eq!(desk.json("schema register events-value events")["format"], "PROTOBUF");
-    desk.write("input", "{\"b\":\"x\"}\n");
-    desk.run("topic produce events --schema --message B --file input");
-    assert_eq!(desk.run("topic consume events -e"), "{\"b\":\"x\"}\n");
+    fixture.write("events", text);
+    assert_eq!(fixture.json("schema register events-value events")["format"], "PROTOBUF");
+    fixture.write("input", "{\"b\":\"x\"}\n");
+    fixture.run("topic produce events --schema --message B --file input");
+    assert_eq!(fixture.run("topic consume events -e"), "{\"b\":\"x\"}\n");
 }
 
 #[test]
 fn an_import_copies_everything_and_can_be_repeated() {
-    let old = Desk::new();
-    let new = Desk::new();
+    let old = Fixture::new();
+    let new = Fixture::new();
     for line in [
         "register orders order.avsc",
         "register orders city.avsc",
@@ -284,8 +285,8 @@ fn an_import_copies_everything_and_can_be_repeated() {
 
 #[test]
 fn an_import_reports_conflicts_and_overwrites_nothing() {
-    let old = Desk::new();
-    let new = Desk::new();
+    let old = Fixture::new();
+    let new = Fixture::new();
     old.run("schema register orders order.avsc");
     old.run("schema register baskets basket.avsc --reference Order=orders");
     old.run("schema register copies order.avsc");
@@ -304,8 +305,8 @@ fn an_import_reports_conflicts_and_overwrites_nothing() {
 
 #[test]
 fn an_import_follows_its_source_until_it_is_stopped() {
-    let old = Desk::new();
-    let new = Desk::new();
+    let old = Fixture::new();
+    let new = Fixture::new();
     let line = format!("schema import --from {} --follow --interval 100ms", old.url());
     let log = new.0.properties().dir().join("import.log");
     let mut import = Child::start("import", &mut new.command(&line), &log).expect("it starts");
@@ -317,7 +318,7 @@ fn an_import_follows_its_source_until_it_is_stopped() {
         "delete orders:1 -y",
     ] {
         old.run(&format!("schema {change}"));
-        let state = |desk: &Desk| (desk.contents(), desk.settings("orders"));
+        let state = |fixture: &Fixture| (fixture.contents(), fixture.settings("orders"));
         wait::until_slowly(change, LIMIT, || (state(&new) == state(&old)).then_some(()))
             .expect("it is copied");
     }
@@ -341,30 +342,30 @@ fn the_password_in_a_url_is_never_printed() {
 
 #[test]
 fn long_numbers_survive_a_json_schema() {
-    let desk = Desk::new();
+    let fixture = Fixture::new();
     let record = "{\"amount\":12345678901234567.89,\"price\":1.10}\n";
-    desk.write("any.json", r#"{"type":"object"}"#);
-    desk.write("records", record);
-    desk.exits(0, "schema register orders-value any.json --type json");
-    desk.exits(0, "topic create orders");
-    desk.exits(0, "topic produce orders --file records --schema");
-    assert_eq!(desk.exits(0, "topic consume orders -o start -e").out, record);
+    fixture.write("any.json", r#"{"type":"object"}"#);
+    fixture.write("records", record);
+    fixture.exits(0, "schema register orders-value any.json --type json");
+    fixture.exits(0, "topic create orders");
+    fixture.exits(0, "topic produce orders --file records --schema");
+    assert_eq!(fixture.exits(0, "topic consume orders -o start -e").out, record);
 }
 
 #[test]
 fn an_empty_subject_does_not_stand_for_the_whole_registry() {
-    Desk::new().exits(2, "schema config  --mode READONLY");
+    Fixture::new().exits(2, "schema config  --mode READONLY");
 }
 
 #[test]
 fn a_long_number_is_rounded_only_for_a_floating_point_field() {
-    let desk = Desk::new();
+    let fixture = Fixture::new();
     let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":38,"scale":9}"#;
-    desk.write("a.avsc", &format!(r#"{{"type":"record","name":"A","fields":[{{"name":"exact","type":{decimal}}},{{"name":"near","type":"double"}}]}}"#));
-    desk.run("schema register orders-value a.avsc");
-    desk.run("topic create orders");
+    fixture.write("a.avsc", &format!(r#"{{"type":"record","name":"A","fields":[{{"name":"exact","type":{decimal}}},{{"name":"near","type":"double"}}]}}"#));
+    fixture.run("schema register orders-value a.avsc");
+    fixture.run("topic create orders");
     for (exact, code) in [("12.5", 0), ("\"99999999.999999999\"", 0), ("99999999.999999999", 1)] {
-        desk.write("records", &format!("{{\"exact\":{exact},\"near\":0.10000000000000001}}\n"));
-        desk.exits(code, "topic produce orders --file records --schema");
+        fixture.write("records", &format!("{{\"exact\":{exact},\"near\":0.10000000000000001}}\n"));
+        fixture.exits(code, "topic produce orders --file records --schema");
     }
 }

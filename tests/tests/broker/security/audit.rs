@@ -36,7 +36,7 @@ fn the_audit_log_records_allowed_and_denied_operations() {
     assert_eq!(with(&login(&address, "PLAIN", "eve", "his"), &["topic", "list"]).code, Some(4));
 
     // The principal, the operation, the resource, and whether it was allowed.
-    let is_told = |lines: &str, action: [&str; 3], may: bool| {
+    let is_logged = |lines: &str, action: [&str; 3], may: bool| {
         let lines = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         lines.into_iter().any(|line| {
             let [principal, operation, name] = action;
@@ -46,19 +46,19 @@ fn the_audit_log_records_allowed_and_denied_operations() {
                 && line["allowed"] == may
         })
     };
-    let are_told = |lines: &str| {
-        is_told(lines, ["User:ANONYMOUS", "CREATE", "logs"], true)
-            && is_told(lines, ["User:eve", "LOGIN", "SASL_PLAINTEXT"], true)
-            && is_told(lines, ["User:eve", "DELETE", "logs"], false)
-            && is_told(lines, ["User:ANONYMOUS", "LOGIN", "SASL_PLAINTEXT"], false)
+    let are_logged = |lines: &str| {
+        is_logged(lines, ["User:ANONYMOUS", "CREATE", "logs"], true)
+            && is_logged(lines, ["User:eve", "LOGIN", "SASL_PLAINTEXT"], true)
+            && is_logged(lines, ["User:eve", "DELETE", "logs"], false)
+            && is_logged(lines, ["User:ANONYMOUS", "LOGIN", "SASL_PLAINTEXT"], false)
     };
     let in_file = wait::until("the lines in the file", SOON, || {
-        are_told(&fs::read_to_string(&file).unwrap_or_default()).then_some(())
+        are_logged(&fs::read_to_string(&file).unwrap_or_default()).then_some(())
     });
     in_file.unwrap_or_else(|error| panic!("{error}: {:?}", fs::read_to_string(&file)));
     let consume = ["topic", "consume", "audit", "-o", "start", "-e", "-f", "%v\n"];
     let in_topic =
-        wait::until("the lines in the topic", SOON, || are_told(&done(&consume)).then_some(()));
+        wait::until("the lines in the topic", SOON, || are_logged(&done(&consume)).then_some(()));
     in_topic.unwrap_or_else(|error| panic!("{error}: {}", done(&consume)));
 
     // Move the file away, as logrotate does.
@@ -66,7 +66,7 @@ fn the_audit_log_records_allowed_and_denied_operations() {
     done(&["topic", "create", "more"]);
     let again = wait::until("a new file", SOON, || {
         let lines = fs::read_to_string(&file).unwrap_or_default();
-        is_told(&lines, ["User:ANONYMOUS", "CREATE", "more"], true).then_some(())
+        is_logged(&lines, ["User:ANONYMOUS", "CREATE", "more"], true).then_some(())
     });
     again.expect("the broker opens a new file");
 }

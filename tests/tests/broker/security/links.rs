@@ -74,7 +74,7 @@ fn assert_no_file_has(dir: &Path, secret: &str) {
 }
 
 #[test]
-fn describing_links_takes_one_permission_and_changing_them_takes_two() {
+fn describing_links_needs_one_permission_and_changing_them_needs_two() {
     let mut address = String::new();
     let broker = Sapwood::start_with(|properties| {
         properties.set("authorizer.class.name", AUTHORIZER).set("super.users", "User:ANONYMOUS");

@@ -23,21 +23,21 @@ use super::LIMIT;
 
 const DELAY: Duration = Duration::from_millis(150);
 
-/// A way to present a password.
+/// A method of presenting a password.
 #[derive(Clone, Copy, Debug)]
-enum Way {
+enum LoginMethod {
     Sasl(&'static str),
     /// PLAIN after SaslHandshake version 0.
     BareToken,
     Http,
 }
 
-const WAYS: [Way; 5] = [
-    Way::Sasl("PLAIN"),
-    Way::Sasl("SCRAM-SHA-256"),
-    Way::Sasl("SCRAM-SHA-512"),
-    Way::BareToken,
-    Way::Http,
+const LOGIN_METHODS: [LoginMethod; 5] = [
+    LoginMethod::Sasl("PLAIN"),
+    LoginMethod::Sasl("SCRAM-SHA-256"),
+    LoginMethod::Sasl("SCRAM-SHA-512"),
+    LoginMethod::BareToken,
+    LoginMethod::Http,
 ];
 
 /// A broker with the super user ada, whose password is "old".
@@ -74,15 +74,15 @@ impl Secured {
         run_sapwood(&self.broker.address().to_string(), words).expect(words)
     }
 
-    fn accepts(&self, way: Way, password: &str) -> bool {
-        match way {
-            Way::Sasl(mechanism) => {
+    fn accepts(&self, method: LoginMethod, password: &str) -> bool {
+        match method {
+            LoginMethod::Sasl(mechanism) => {
                 with(&login(&self.sasl.to_string(), mechanism, "ada", password), &["topic", "list"])
                     .code
                     == Some(0)
             }
-            Way::BareToken => accepts_bare_token(self.sasl, password),
-            Way::Http => {
+            LoginMethod::BareToken => accepts_bare_token(self.sasl, password),
+            LoginMethod::Http => {
                 let header = format!(
                     "authorization: Basic {}\r\n",
                     STANDARD.encode(format!("ada:{password}"))
@@ -138,12 +138,16 @@ async fn a_new_password_for_one_mechanism_replaces_the_old_one_wherever_it_is_se
             .await
             .expect("a change");
         for restarts in [false, true] {
-            for way in [Way::Sasl("PLAIN"), Way::Sasl(hash.mechanism()), Way::BareToken, Way::Http]
-            {
+            for method in [
+                LoginMethod::Sasl("PLAIN"),
+                LoginMethod::Sasl(hash.mechanism()),
+                LoginMethod::BareToken,
+                LoginMethod::Http,
+            ] {
                 assert_eq!(
-                    ["old", "new"].map(|it| secured.accepts(way, it)),
+                    ["old", "new"].map(|it| secured.accepts(method, it)),
                     [false, true],
-                    "{hash:?} {way:?}"
+                    "{hash:?} {method:?}"
                 );
             }
             if !restarts {
@@ -171,28 +175,31 @@ fn a_deleted_user_loses_every_login_session_and_delegation_token() {
     assert_eq!(with(&by_token, &["topic", "list"]).code, Some(0));
     secured.run("user delete ada -y");
     assert_eq!(with(&by_token, &["topic", "list"]).code, Some(4));
-    assert!(!is_served(&mut open) && !WAYS.iter().any(|way| secured.accepts(*way, "old")));
+    assert!(
+        !is_served(&mut open)
+            && !LOGIN_METHODS.iter().any(|method| secured.accepts(*method, "old"))
+    );
 }
 
 /// Asserts that guesses take their delays one after the other, even on separate connections. A slow
 /// machine only takes longer.
-fn assert_delayed(way: &str, accepts: impl Fn(&str) -> bool + Sync) {
+fn assert_delayed(method: &str, accepts: impl Fn(&str) -> bool + Sync) {
     const GUESSES: u32 = 5;
     let began = wait::now();
     thread::scope(|scope| {
         (0..GUESSES).for_each(|_| drop(scope.spawn(|| assert!(!accepts("guess")))))
     });
-    assert!(began.elapsed() >= DELAY * GUESSES, "{way}: {:?}", began.elapsed());
-    assert!(accepts("old"), "{way}");
+    assert!(began.elapsed() >= DELAY * GUESSES, "{method}: {:?}", began.elapsed());
+    assert!(accepts("old"), "{method}");
 }
 
 #[test]
-fn every_way_to_log_in_delays_wrong_passwords_and_is_audited() {
+fn every_login_method_delays_wrong_passwords_and_is_audited() {
     let secured = Secured::start();
-    for way in WAYS.into_iter().rev() {
-        assert_delayed(&format!("{way:?}"), |password| secured.accepts(way, password));
+    for method in LOGIN_METHODS.into_iter().rev() {
+        assert_delayed(&format!("{method:?}"), |password| secured.accepts(method, password));
     }
-    for (listener, ways) in [("HTTP", 1), ("SASL_PLAINTEXT", 4)] {
+    for (listener, methods) in [("HTTP", 1), ("SASL_PLAINTEXT", 4)] {
         let login = |is_allowed: bool| {
             [
                 ("operation", "LOGIN".into()),
@@ -200,8 +207,8 @@ fn every_way_to_log_in_delays_wrong_passwords_and_is_audited() {
                 ("allowed", is_allowed.into()),
             ]
         };
-        await_audit(&secured.broker, 5 * ways, &login(false));
-        await_audit(&secured.broker, ways, &login(true));
+        await_audit(&secured.broker, 5 * methods, &login(false));
+        await_audit(&secured.broker, methods, &login(true));
     }
     await_audit(&secured.broker, 5, &[("login", "SCRAM-SHA-256 as ada".into())]);
 }

@@ -2,12 +2,12 @@
 
 mod acls;
 mod audit;
+mod authorization;
 mod doctor;
 mod links;
 mod logins;
 mod logstash;
 mod quotas;
-mod rights;
 mod secure;
 mod users;
 mod zookeeper;

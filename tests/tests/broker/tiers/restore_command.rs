@@ -12,14 +12,14 @@ use serde_json::{Value, json};
 use super::LIMIT;
 
 /// A laptop whose `sapwood dev` has written one record and a backup of it, and has stopped.
-struct Scene {
+struct Fixture {
     laptop: Laptop,
     folder: Folder,
     /// The options that name the store.
     store: String,
 }
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let laptop = Laptop::with_free_ports();
         let folder = Folder::create();
@@ -27,12 +27,12 @@ impl Scene {
             "--override remote.store.url=file://{} --override remote.backup.interval.ms=200",
             folder.root().display()
         );
-        let scene = Self { laptop, folder, store };
-        let dev = scene.laptop.start(&format!("dev {}", scene.store));
-        scene.laptop.run("sapwood topic create logs -p 1; echo one | sapwood topic produce logs");
-        scene.await_backup(|_| true);
+        let fixture = Self { laptop, folder, store };
+        let dev = fixture.laptop.start(&format!("dev {}", fixture.store));
+        fixture.laptop.run("sapwood topic create logs -p 1; echo one | sapwood topic produce logs");
+        fixture.await_backup(|_| true);
         dev.stop();
-        scene
+        fixture
     }
 
     /// Waits for a consistent backup with the record.
@@ -70,34 +70,34 @@ impl Scene {
 
 #[test]
 fn dev_comes_back_from_a_folder_and_a_second_restore_must_name_the_cluster() {
-    let scene = Scene::new();
-    let keys = scene.folder.keys();
-    let plan = scene.json("--dry-run");
+    let fixture = Fixture::new();
+    let keys = fixture.folder.keys();
+    let plan = fixture.json("--dry-run");
     assert_eq!((&plan["restored"], &plan["missing"]), (&json!(false), &json!([])));
-    assert_eq!(scene.folder.keys(), keys, "a dry run writes nothing");
-    scene.expect("server restore", 1, "cannot restore this node");
+    assert_eq!(fixture.folder.keys(), keys, "a dry run writes nothing");
+    fixture.expect("server restore", 1, "cannot restore this node");
 
-    fs::remove_dir_all(scene.laptop.data()).expect("the data");
+    fs::remove_dir_all(fixture.laptop.data()).expect("the data");
     // The command ignores a cluster that was never started.
-    scene.expect("server restore --dir unused", 0, "sapwood cluster backups claim");
-    let output = scene.run("server restore --dir counted");
+    fixture.expect("server restore --dir unused", 0, "sapwood cluster backups claim");
+    let output = fixture.run("server restore --dir counted");
     let last = output.lines().rfind(|line| line.starts_with("restored "));
     assert!(last.is_some_and(|line| !line.starts_with("restored 0 ")), "{output}");
-    let done = scene.json("");
+    let done = fixture.json("");
     assert_eq!((&done["restored"], &done["backup"]), (&json!(true), &plan["backup"]));
-    let _dev = scene.laptop.start(&format!("dev {}", scene.store));
-    assert_eq!(scene.laptop.run("sapwood -q topic consume logs -o start -e"), "one\n");
+    let _dev = fixture.laptop.start(&format!("dev {}", fixture.store));
+    assert_eq!(fixture.laptop.run("sapwood -q topic consume logs -o start -e"), "one\n");
 
     let id = done["cluster_id"].as_str().expect("an id");
-    scene.await_backup(|name| name.cluster_id == id);
-    scene.expect("server restore --dry-run", 2, "--from");
-    assert_eq!(scene.json(&format!("--dry-run --from {id}"))["from"], id);
+    fixture.await_backup(|name| name.cluster_id == id);
+    fixture.expect("server restore --dry-run", 2, "--from");
+    assert_eq!(fixture.json(&format!("--dry-run --from {id}"))["from"], id);
 }
 
 #[test]
 fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
-    let scene = Scene::new();
-    let plan = scene.json("--dry-run --brokers 2:west,1:east --cluster-id new");
+    let fixture = Fixture::new();
+    let plan = fixture.json("--dry-run --brokers 2:west,1:east --cluster-id new");
     let key = plan["backup"].as_str().expect("a key");
     let command =
         format!("sapwood server restore --backup {key} --cluster-id new --brokers 1:east,2:west");
@@ -109,53 +109,62 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
         ("--from other", 3, "no backups of cluster other"),
         ("--backup latest", 2, "expected a key"),
     ] {
-        scene.expect(&format!("server restore --dir empty {options}"), code, part);
+        fixture.expect(&format!("server restore --dir empty {options}"), code, part);
     }
     let old = plan["from"].as_str().expect("an id");
-    scene.expect(&format!("server restore --dry-run --cluster-id {old}"), 2, "of the old cluster");
+    fixture.expect(
+        &format!("server restore --dry-run --cluster-id {old}"),
+        2,
+        "of the old cluster",
+    );
 
     let name = BackupName::parse(key).expect("a name");
     let damaged = BackupName { backup_generation: name.backup_generation + 1, ..name }.key();
-    fs::write(scene.folder.root().join(&damaged), "damaged").expect("a file");
-    scene.expect("server restore --dir empty", 1, &format!("--backup {key}"));
-    fs::remove_file(scene.folder.root().join(&damaged)).expect("the file");
+    fs::write(fixture.folder.root().join(&damaged), "damaged").expect("a file");
+    fixture.expect("server restore --dir empty", 1, &format!("--backup {key}"));
+    fs::remove_file(fixture.folder.root().join(&damaged)).expect("the file");
 
-    for tail in scene.folder.keys().iter().filter(|key| key.starts_with("incremental-segments/")) {
-        fs::write(scene.folder.root().join(tail), "x").expect("a file");
+    for tail in fixture.folder.keys().iter().filter(|key| key.starts_with("incremental-segments/"))
+    {
+        fs::write(fixture.folder.root().join(tail), "x").expect("a file");
     }
-    scene.expect("server restore --dir empty", 1, "is missing or damaged");
-    scene.expect("server restore --dry-run --accept-loss", 0, "lacks its records from offset 0 on");
+    fixture.expect("server restore --dir empty", 1, "is missing or damaged");
+    fixture.expect(
+        "server restore --dry-run --accept-loss",
+        0,
+        "lacks its records from offset 0 on",
+    );
 
-    fs::remove_dir_all(scene.folder.root().join("incremental-segments"))
+    fs::remove_dir_all(fixture.folder.root().join("incremental-segments"))
         .expect("the incremental segments");
-    scene.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
-    fs::remove_dir_all(scene.folder.root().join("backups")).expect("the backups");
-    scene.expect("server restore --dry-run", 3, "the store has no backups");
-    scene.expect(&format!("server restore --dir empty --backup {key}"), 3, "expired");
+    fixture.expect(&format!("server restore --dir empty --backup {key}"), 1, "--accept-loss");
+    fs::remove_dir_all(fixture.folder.root().join("backups")).expect("the backups");
+    fixture.expect("server restore --dry-run", 3, "the store has no backups");
+    fixture.expect(&format!("server restore --dir empty --backup {key}"), 3, "expired");
 }
 
 #[test]
 fn a_pod_restores_its_volume_only_until_the_restored_cluster_has_a_backup() {
-    let scene = Scene::new();
-    let plan = scene.json("--dry-run");
+    let fixture = Fixture::new();
+    let plan = fixture.json("--dry-run");
     let key = plan["backup"].as_str().expect("a key");
     let pod = |dir: &str| {
         format!(
             "kubernetes restore --name sapwood --dir {dir} --backup {key} --cluster-id new -- --timeout 2s"
         )
     };
-    scene.expect(&pod("first"), 0, "This node is restored");
-    let dev = scene.laptop.start(&format!("dev --dir first {}", scene.store));
-    scene.await_backup(|name| name.cluster_id == "new");
-    scene.expect(&pod("replaced"), 0, "cluster new is running");
+    fixture.expect(&pod("first"), 0, "This node is restored");
+    let dev = fixture.laptop.start(&format!("dev --dir first {}", fixture.store));
+    fixture.await_backup(|name| name.cluster_id == "new");
+    fixture.expect(&pod("replaced"), 0, "cluster new is running");
     for mode in ["", "--dry-run"] {
         let saved = format!("server restore --dir replaced --backup {key} --cluster-id new {mode}");
-        scene.expect(&saved, 1, "start it with empty directories");
+        fixture.expect(&saved, 1, "start it with empty directories");
     }
     dev.stop();
-    scene.expect(&pod("replaced"), 5, "restore.backup=backups/new/");
-    scene.laptop.shell("test ! -e replaced");
+    fixture.expect(&pod("replaced"), 5, "restore.backup=backups/new/");
+    fixture.laptop.shell("test ! -e replaced");
 
-    fs::remove_dir_all(scene.folder.root()).expect("the store");
-    scene.expect(&pod("first"), 0, "already belongs to cluster new, so nothing was restored now");
+    fs::remove_dir_all(fixture.folder.root()).expect("the store");
+    fixture.expect(&pod("first"), 0, "already belongs to cluster new, so nothing was restored now");
 }

@@ -168,7 +168,7 @@ fn a_restore_has_the_credentials_of_the_brokers_and_scaling_restarts_no_pod() {
 }
 
 #[test]
-fn the_chart_keeps_passwords_in_secrets_and_strangers_from_the_ports() {
+fn the_chart_keeps_passwords_in_secrets_and_other_pods_from_the_ports() {
     let values = r"guard.enabled=false,config.delegation\.token\.secret\.key=hunter2";
     let (_, output) = helm_with("template sapwood", values);
     let of_kind = |kind: &str| {

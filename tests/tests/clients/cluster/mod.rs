@@ -4,7 +4,7 @@
 mod attacks;
 mod chart;
 mod console;
-mod copies;
+mod duplicates;
 mod handovers;
 mod release;
 mod secured;

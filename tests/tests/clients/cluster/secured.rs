@@ -107,8 +107,9 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
             // Needed only until the ACLs have been created.
             .set("allow.everyone.if.no.acl.found", "true");
     });
-    let rights = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];
-    let granted = run_cli(&cluster, &[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
+    let permissions = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];
+    let granted =
+        run_cli(&cluster, &[&["acl", "create", "--allow", "ada"], &permissions[..]].concat());
     assert_eq!(granted.code, Some(0), "{granted:?}");
     // All clients now use the new listener. Replace the certificate while connections are open, and
     // change the brokers' SASL mechanism.

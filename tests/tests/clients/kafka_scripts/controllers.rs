@@ -1,6 +1,6 @@
 //! The admin requests that controllers, active or not, serve on their own listener (KIP-919).
 
-use super::stage::Stage;
+use super::harness::Harness;
 use sapwood_tests::process::{Cluster, Properties, free_port, wait};
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 const QUORUM: &str = "kafka-metadata-quorum";
 
 /// The line of `describe --status` that lists the voters.
-fn voters(stage: &Stage, bootstrap: &str) -> String {
-    let status = stage.ours(QUORUM, &format!("{bootstrap} describe --status"));
+fn voters(harness: &Harness, bootstrap: &str) -> String {
+    let status = harness.ours(QUORUM, &format!("{bootstrap} describe --status"));
     let line = status.lines().find(|line| line.starts_with("CurrentVoters:"));
     line.unwrap_or_else(|| panic!("{status}")).to_owned()
 }
@@ -18,30 +18,30 @@ fn voters(stage: &Stage, bootstrap: &str) -> String {
 fn each_controller_describes_the_cluster_and_forwards_changes_to_the_active_one() {
     let cluster = Cluster::with_controllers(1).expect("three controllers and a broker");
     let controllers = cluster.controllers_at();
-    let mut stage = Stage::of(cluster);
+    let mut harness = Harness::of(cluster);
     for at in &controllers {
         let bootstrap = format!("--bootstrap-controller {at}");
-        stage.both("kafka-cluster", &format!("cluster-id {bootstrap}"));
-        let all = stage.both("kafka-cluster", &format!("list-endpoints {bootstrap}"));
+        harness.both("kafka-cluster", &format!("cluster-id {bootstrap}"));
+        let all = harness.both("kafka-cluster", &format!("list-endpoints {bootstrap}"));
         let ids: Vec<&str> =
             all.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
         assert_eq!(ids, ["101", "102", "103"], "only controllers are listed");
-        stage.both("kafka-features", &format!("{bootstrap} describe"));
-        stage.both(
+        harness.both("kafka-features", &format!("{bootstrap} describe"));
+        harness.both(
             "kafka-features",
             &format!("{bootstrap} upgrade --feature metadata.version=33 --dry-run"),
         );
-        assert!(voters(&stage, &bootstrap).contains("\"id\": 103"));
+        assert!(voters(&harness, &bootstrap).contains("\"id\": 103"));
     }
     let bootstrap = format!("--bootstrap-controller {}", controllers[1]);
-    let replicas = stage.ours(QUORUM, &format!("{bootstrap} describe --replication"));
+    let replicas = harness.ours(QUORUM, &format!("{bootstrap} describe --replication"));
     let last = replicas.lines().find(|line| line.starts_with("103")).expect("controller 103");
     let directory = last.split_whitespace().nth(1).expect("its directory id");
     let line = format!(
         "{bootstrap} remove-controller --controller-id 103 --controller-directory-id {directory}"
     );
-    stage.kafkas(QUORUM, &line);
-    assert!(!voters(&stage, &bootstrap).contains("\"id\": 103"));
+    harness.kafkas(QUORUM, &line);
+    assert!(!voters(&harness, &bootstrap).contains("\"id\": 103"));
 }
 
 /// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Our controllers lack
@@ -52,13 +52,13 @@ fn a_controller_can_restart_with_another_address() {
     for _ in 0..2 {
         cluster.join("broker,controller").expect("the node joins");
     }
-    let mut stage = Stage::of(cluster);
-    let brokers = format!("--bootstrap-server {}", stage.cluster.bootstrap());
-    let all_vote = || voters(&stage, &brokers).contains("\"id\": 3").then_some(());
+    let mut harness = Harness::of(cluster);
+    let brokers = format!("--bootstrap-server {}", harness.cluster.bootstrap());
+    let all_vote = || voters(&harness, &brokers).contains("\"id\": 3").then_some(());
     wait::until("three controllers to vote", LIMIT, all_vote).expect("in time");
 
     let port = free_port();
-    let last = &mut stage.cluster.brokers[2];
+    let last = &mut harness.cluster.brokers[2];
     last.stop().expect("a clean shutdown");
     let clients = format!("PLAINTEXT://{}", last.address());
     let moved = format!("{clients},CONTROLLER://127.0.0.1:{port}");
@@ -67,12 +67,12 @@ fn a_controller_can_restart_with_another_address() {
     };
     last.restart_with(moves).expect("the broker restarts");
 
-    let is_known = || voters(&stage, &brokers).contains(&format!(":{port}")).then_some(());
+    let is_known = || voters(&harness, &brokers).contains(&format!(":{port}")).then_some(());
     wait::until("the new address to be known", LIMIT, is_known).expect("in time");
-    stage.ours("kafka-topics", "--create --topic after");
+    harness.ours("kafka-topics", "--create --topic after");
     let reached = || {
         let bootstrap = format!("--bootstrap-controller 127.0.0.1:{port}");
-        let replicas = stage.ours(QUORUM, &format!("{bootstrap} describe --replication"));
+        let replicas = harness.ours(QUORUM, &format!("{bootstrap} describe --replication"));
         let row = replicas.lines().find(|line| line.starts_with('3'))?.split_whitespace();
         (row.map(str::to_owned).nth(3)? == "0").then_some(())
     };

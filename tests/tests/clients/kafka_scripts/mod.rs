@@ -23,10 +23,10 @@
 
 mod bench;
 mod controllers;
+mod harness;
 mod moves;
 mod normal;
 mod row;
-mod stage;
 mod transactions;
 
 use bench::Bench;

@@ -1,7 +1,7 @@
 //! Open transactions: Kafka's own tool and our script describe them in the same way, and can end
 //! them.
 
-use super::stage::Stage;
+use super::harness::Harness;
 use protocol::ErrorCode;
 use sapwood_tests::process::Cluster;
 use sapwood_tests::raw_producer::RawProducer;
@@ -9,53 +9,53 @@ use sapwood_tests::raw_producer::RawProducer;
 const TOOL: &str = "kafka-transactions";
 
 /// This tool accepts `--bootstrap-server` only before its command.
-fn line(stage: &Stage, command: &str) -> String {
-    format!("--bootstrap-server {} {command}", stage.cluster.bootstrap())
+fn line(harness: &Harness, command: &str) -> String {
+    format!("--bootstrap-server {} {command}", harness.cluster.bootstrap())
 }
 
 /// Runs both tools, and returns their output.
-fn both(stage: &mut Stage, command: &str) -> String {
-    let line = line(stage, command);
-    stage.both(TOOL, &line)
+fn both(harness: &mut Harness, command: &str) -> String {
+    let line = line(harness, command);
+    harness.both(TOOL, &line)
 }
 
 #[test]
 fn open_transactions_are_described_found_and_aborted() {
-    let mut stage = Stage::of(Cluster::start(3).expect("three brokers"));
-    stage.ours("kafka-topics", "--create --topic money --replica-assignment 1:2");
-    let leader = stage.cluster.brokers[0].address();
+    let mut harness = Harness::of(Cluster::start(3).expect("three brokers"));
+    harness.ours("kafka-topics", "--create --topic money --replica-assignment 1:2");
+    let leader = harness.cluster.brokers[0].address();
     let mut bank = RawProducer::connect(leader, "bank", "money");
     let mut open = || {
         let producer = bank.init(600_000);
         assert_eq!(bank.write(producer, 0), ErrorCode::None);
     };
     open();
-    assert!(both(&mut stage, "list").contains("\tOngoing"));
-    let described = both(&mut stage, "describe --transactional-id bank");
+    assert!(both(&mut harness, "list").contains("\tOngoing"));
+    let described = both(&mut harness, "describe --transactional-id bank");
     assert!(described.trim_end().ends_with("\tmoney-0"), "{described}");
     // The follower reports the producer too.
     for replica in ["", "--broker-id 1", "--broker-id 2"] {
         let command = format!("describe-producers --topic money --partition 0 {replica}");
-        assert_eq!(both(&mut stage, &command).lines().count(), 2, "{replica}");
+        assert_eq!(both(&mut harness, &command).lines().count(), 2, "{replica}");
     }
     let hanging = "find-hanging --broker-id 2";
-    assert_eq!(both(&mut stage, hanging).lines().count(), 1, "it is not hanging");
+    assert_eq!(both(&mut harness, hanging).lines().count(), 1, "it is not hanging");
 
     // Each tool fences the producer once, which aborts its transaction.
-    let terminate = line(&stage, "forceTerminateTransaction --transactionalId bank");
+    let terminate = line(&harness, "forceTerminateTransaction --transactionalId bank");
     let producers = "describe-producers --topic money --partition 0";
-    stage.ours(TOOL, &terminate);
-    assert!(both(&mut stage, producers).contains("\tNone "), "no transaction is open");
+    harness.ours(TOOL, &terminate);
+    assert!(both(&mut harness, producers).contains("\tNone "), "no transaction is open");
     open();
-    stage.kafkas(TOOL, &terminate);
-    assert!(both(&mut stage, producers).contains("\tNone "), "no transaction is open");
+    harness.kafkas(TOOL, &terminate);
+    assert!(both(&mut harness, producers).contains("\tNone "), "no transaction is open");
 
     open();
-    stage.ours("kafka-topics", "--delete --topic __transaction_state");
-    let found = both(&mut stage, hanging);
+    harness.ours("kafka-topics", "--delete --topic __transaction_state");
+    let found = both(&mut harness, hanging);
     let row: Vec<&str> = found.lines().last().expect("a row").split('\t').map(str::trim).collect();
     assert_eq!(row[..2], ["money", "0"], "{found}");
     let abort = format!("abort --topic money --partition 0 --start-offset {}", row[5]);
-    stage.ours(TOOL, &line(&stage, &abort));
-    assert_eq!(both(&mut stage, hanging).lines().count(), 1, "no transaction is hanging");
+    harness.ours(TOOL, &line(&harness, &abort));
+    assert_eq!(both(&mut harness, hanging).lines().count(), 1, "no transaction is hanging");
 }

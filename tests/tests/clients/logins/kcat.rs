@@ -6,7 +6,7 @@ use sapwood_tests::peers::debian::Root;
 use sapwood_tests::process::run;
 
 use super::MECHANISMS;
-use super::secured::{Refusals, Secured, Way, connects};
+use super::secured::{ConnectionMode, ExpectedErrors, Secured, connects};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const LINES: &str = "one\ntwo\nthree\n";
@@ -30,10 +30,10 @@ fn kcat_logs_in() {
     std::fs::write(&file, LINES).expect("write the lines");
     let file = file.display().to_string();
     let secured = Secured::start();
-    let kcat = |way: Way, password: &str, arguments: &[&str]| {
+    let kcat = |mode: ConnectionMode, password: &str, arguments: &[&str]| {
         let mut command = root.command("usr/bin/kcat");
-        command.args(["-b", secured.address(way.protocol)]);
-        for (variable, value) in secured.variables(way, password) {
+        command.args(["-b", secured.address(mode.protocol)]);
+        for (variable, value) in secured.variables(mode, password) {
             for (_, name) in SETTINGS.iter().filter(|(from, _)| *from == variable) {
                 command.args(["-X", &format!("{name}={value}")]);
             }
@@ -41,14 +41,16 @@ fn kcat_logs_in() {
         let (status, output) = run("kcat", command.args(arguments), LIMIT).expect("kcat runs");
         if status.success() { Ok(output) } else { Err(output) }
     };
-    let words =
-        Refusals { stranger: "SASL authentication error", forbidden: "authorization failed" };
-    connects(MECHANISMS, &words, |way, password, topic| {
+    let errors = ExpectedErrors {
+        unauthenticated: "SASL authentication error",
+        forbidden: "authorization failed",
+    };
+    connects(MECHANISMS, &errors, |mode, password, topic| {
         // By default, kcat would retry for five minutes.
         let max_wait = "message.timeout.ms=3000";
-        kcat(way, password, &["-P", "-t", topic, "-X", max_wait, "-l", &file])?;
+        kcat(mode, password, &["-P", "-t", topic, "-X", max_wait, "-l", &file])?;
         let from = "auto.offset.reset=earliest";
-        let read = kcat(way, password, &["-G", topic, "-q", "-c", "3", "-X", from, topic])?;
+        let read = kcat(mode, password, &["-G", topic, "-q", "-c", "3", "-X", from, topic])?;
         let mut lines: Vec<&str> = read.lines().collect();
         lines.sort_unstable();
         if lines == ["one", "three", "two"] { Ok(()) } else { Err(read) }

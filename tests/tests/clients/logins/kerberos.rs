@@ -113,13 +113,13 @@ fn a_kerberos_client_is_authenticated_as_its_principal() {
         .set("super.users", "User:ANONYMOUS");
     let broker = Sapwood::of_release(properties, &binary).expect("a broker");
     let open = broker.address().to_string();
-    let rights = ["--producer", "--consumer", "--topic", "logs-", "--group", "logs-"];
+    let permissions = ["--producer", "--consumer", "--topic", "logs-", "--group", "logs-"];
     let allow = ["-b", &open, "acl", "create", "--allow", "ada", "--prefixed"];
-    let output = CmdOutput::by_sapwood(&[&allow[..], &rights].concat()).expect("sapwood runs");
+    let output = CmdOutput::by_sapwood(&[&allow[..], &permissions].concat()).expect("sapwood runs");
     assert_eq!(output.code, Some(0), "{output:?}");
 
     let java = Peer::logstash("4.2.0").expect("the peer");
-    let comes = |name: &str, keytab: &str| {
+    let connect_as = |name: &str, keytab: &str| {
         let configuration = dir.path().join("krb5.conf");
         let variables = [
             ("PEER_PROTOCOL", "SASL_PLAINTEXT".to_owned()),
@@ -130,9 +130,9 @@ fn a_kerberos_client_is_authenticated_as_its_principal() {
         ];
         java.try_as(&variables, &address, "logs-", "auto-create").expect("the peer runs")
     };
-    assert_eq!(comes("ada", "ada"), Ok(()));
-    let eve = comes("eve", "eve").expect_err("eve may not use the topic");
+    assert_eq!(connect_as("ada", "ada"), Ok(()));
+    let eve = connect_as("eve", "eve").expect_err("eve may not use the topic");
     assert!(eve.contains("TopicAuthorizationException"), "{eve}");
-    let stranger = comes("ada", "eve").expect_err("eve does not have ada's key");
-    assert!(stranger.contains("Exception"), "{stranger}");
+    let refusal = connect_as("ada", "eve").expect_err("eve does not have ada's key");
+    assert!(refusal.contains("Exception"), "{refusal}");
 }

@@ -14,17 +14,17 @@ pub(super) struct Secured {
     listeners: Vec<(&'static str, String)>,
 }
 
-/// A way to connect: the listener's protocol, and the SASL mechanism if there is one.
+/// The listener's protocol, and the SASL mechanism if there is one.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Way {
+pub(super) struct ConnectionMode {
     pub(super) protocol: &'static str,
     pub(super) mechanism: Option<&'static str>,
 }
 
 /// The errors that a client reports when it is refused.
-pub(super) struct Refusals {
+pub(super) struct ExpectedErrors {
     /// For a wrong password.
-    pub(super) stranger: &'static str,
+    pub(super) unauthenticated: &'static str,
     /// For a topic that the user may not access.
     pub(super) forbidden: &'static str,
 }
@@ -53,9 +53,9 @@ impl Secured {
         });
         let secured = Self { broker: broker.expect("a broker"), authority, listeners };
         secured.operator(&["user", "create", "ada", "--password", PASSWORD]);
-        let rights = ["--producer", "--consumer", "--topic", "logs-", "--group", "logs-"];
+        let permissions = ["--producer", "--consumer", "--topic", "logs-", "--group", "logs-"];
         let allow = ["acl", "create", "--allow", "ada", "--prefixed"];
-        secured.operator(&[&allow[..], &rights].concat());
+        secured.operator(&[&allow[..], &permissions].concat());
         secured
     }
 
@@ -78,12 +78,16 @@ impl Secured {
     }
 
     /// The environment variables with which our peer programs connect.
-    pub(super) fn variables(&self, way: Way, password: &str) -> Vec<(&'static str, String)> {
-        let mut variables = vec![("PEER_PROTOCOL", way.protocol.to_owned())];
-        if way.protocol.ends_with("SSL") {
+    pub(super) fn variables(
+        &self,
+        mode: ConnectionMode,
+        password: &str,
+    ) -> Vec<(&'static str, String)> {
+        let mut variables = vec![("PEER_PROTOCOL", mode.protocol.to_owned())];
+        if mode.protocol.ends_with("SSL") {
             variables.push(("PEER_CA", self.authority()));
         }
-        match way.mechanism {
+        match mode.mechanism {
             Some(mechanism) => variables.extend([
                 ("PEER_MECHANISM", mechanism.to_owned()),
                 ("PEER_USER", "ada".to_owned()),
@@ -112,23 +116,31 @@ fn add(properties: &mut Properties, protocol: &str) -> String {
     address
 }
 
-/// All ways to connect for a client that supports these mechanisms. The last mechanism is also used
-/// without TLS.
-pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
-    let logins = mechanisms.iter().map(|&each| Way { protocol: "SASL_SSL", mechanism: Some(each) });
+/// All connection modes for a client that supports these mechanisms. The last mechanism is also
+/// used without TLS.
+pub(super) fn modes(mechanisms: &[&'static str]) -> Vec<ConnectionMode> {
+    let logins = mechanisms
+        .iter()
+        .map(|&each| ConnectionMode { protocol: "SASL_SSL", mechanism: Some(each) });
     let last = mechanisms.last().copied();
-    let open = last.map(|last| Way { protocol: "SASL_PLAINTEXT", mechanism: Some(last) });
-    let certificate = Way { protocol: "SSL", mechanism: None };
+    let open =
+        last.map(|last| ConnectionMode { protocol: "SASL_PLAINTEXT", mechanism: Some(last) });
+    let certificate = ConnectionMode { protocol: "SSL", mechanism: None };
     logins.chain(open).chain([certificate]).collect()
 }
 
-/// Runs the scenario once for each way to connect. Also checks the errors that the peer reports for
-/// a wrong password and a forbidden topic.
-pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], words: &Refusals) {
+/// Runs the scenario once for each connection mode. Also checks the errors that the peer reports
+/// for a wrong password and a forbidden topic.
+pub(super) fn logs_in(
+    peer: &Peer,
+    scenario: &str,
+    mechanisms: &[&'static str],
+    errors: &ExpectedErrors,
+) {
     let secured = Secured::start();
-    connects(mechanisms, words, |way, password, prefix| {
-        let variables = secured.variables(way, password);
-        let outcome = peer.try_as(&variables, secured.address(way.protocol), prefix, scenario);
+    connects(mechanisms, errors, |mode, password, prefix| {
+        let variables = secured.variables(mode, password);
+        let outcome = peer.try_as(&variables, secured.address(mode.protocol), prefix, scenario);
         outcome.expect("the peer runs")
     });
 }
@@ -136,35 +148,36 @@ pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], 
 /// Like [`logs_in`], but `attempt` runs the client, given a password and a topic prefix.
 pub(super) fn connects(
     mechanisms: &[&'static str],
-    words: &Refusals,
-    mut attempt: impl FnMut(Way, &str, &str) -> Result<(), String>,
+    errors: &ExpectedErrors,
+    mut attempt: impl FnMut(ConnectionMode, &str, &str) -> Result<(), String>,
 ) {
     let mut faults = Vec::new();
-    let mut expect = |way: Way, what: &str, word: Option<&str>, password: &str, topics: &str| {
-        let outcome = attempt(way, password, &format!("{topics}-{way}-"));
-        let is_right = match (&outcome, word) {
-            (Ok(()), None) => true,
-            (Err(output), Some(word)) => output.contains(word),
-            _ => false,
+    let mut expect =
+        |mode: ConnectionMode, what: &str, word: Option<&str>, password: &str, topics: &str| {
+            let outcome = attempt(mode, password, &format!("{topics}-{mode}-"));
+            let is_right = match (&outcome, word) {
+                (Ok(()), None) => true,
+                (Err(output), Some(word)) => output.contains(word),
+                _ => false,
+            };
+            if !is_right {
+                faults.push(format!("{mode}, {what}: {outcome:?}"));
+            }
         };
-        if !is_right {
-            faults.push(format!("{way}, {what}: {outcome:?}"));
-        }
-    };
-    for way in ways(mechanisms) {
-        expect(way, "as ada", None, PASSWORD, "logs");
-        if way.protocol == "SASL_SSL" {
-            expect(way, "a wrong password", Some(words.stranger), "it is not", "logs");
+    for mode in modes(mechanisms) {
+        expect(mode, "as ada", None, PASSWORD, "logs");
+        if mode.protocol == "SASL_SSL" {
+            expect(mode, "a wrong password", Some(errors.unauthenticated), "it is not", "logs");
         } else {
             // Authorization does not depend on the mechanism: check it with one SASL login and with
             // the certificate.
-            expect(way, "a topic that is not hers", Some(words.forbidden), PASSWORD, "secret");
+            expect(mode, "a topic that is not hers", Some(errors.forbidden), PASSWORD, "secret");
         }
     }
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
-impl std::fmt::Display for Way {
+impl std::fmt::Display for ConnectionMode {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}-{}", self.protocol, self.mechanism.unwrap_or("certificate"))
     }

@@ -1,10 +1,10 @@
 //! TLS and authentication, with common clients and among brokers.
 
 mod admission;
+mod authorization;
 mod certificates;
 mod doctor;
 mod quotas;
-mod rights;
 mod secure;
 mod tokens;
 mod users;
@@ -63,8 +63,8 @@ fn librdkafka_java_and_our_cli_connect_over_tls() {
 
     let listed = list(&address, &[("ssl.ca.location", &authority.certificate())]);
     assert!(listed.out.contains("secured"), "{listed:?}");
-    let stranger = list(&address, &[]);
-    assert!(stranger.err.contains("not signed by a trusted authority"), "{stranger:?}");
+    let untrusting = list(&address, &[]);
+    assert!(untrusting.err.contains("not signed by a trusted authority"), "{untrusting:?}");
 }
 
 #[test]

@@ -28,8 +28,8 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
         assert_eq!(output.code, Some(0), "{output:?}");
     };
     operator(&["user", "create", "ada", "--password", "hers"]);
-    let rights = ["--producer", "--consumer", "--topic", "logs", "--group", "*"];
-    operator(&[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
+    let permissions = ["--producer", "--consumer", "--topic", "logs", "--group", "*"];
+    operator(&[&["acl", "create", "--allow", "ada"], &permissions[..]].concat());
     let address = format!("127.0.0.8:{port}");
     let settings = [
         format!("bootstrap.servers={address}"),

@@ -67,7 +67,7 @@ fn hands_out_to(cluster: &Cluster, client: &str, peer: fn() -> anyhow::Result<Pe
         queue.write("long", 1, 3_600_000);
         queue.until("began", "long", 1);
     });
-    let _heir = start("1");
+    let _successor = start("1");
     each(&|queue| queue.gather(5));
     let killed = wait::wall_ms();
     doomed.kill();

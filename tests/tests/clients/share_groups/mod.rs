@@ -3,8 +3,8 @@
 //!
 //! The tests check order, and that nothing is early. They only print how fast the clients were.
 
+mod harness;
 mod jobs;
-mod stage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,11 +17,11 @@ use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::{Broker, Peer, apache};
 use sapwood_tests::process::wait;
 
-use stage::{CLIENTS, DEAD_LETTERS, Got, Stage, record};
+use harness::{CLIENTS, DEAD_LETTERS, Delivery, Harness, record};
 
 const HOUR_MS: i64 = 3_600_000;
 
-fn accepted(all: &[Got]) -> BTreeSet<usize> {
+fn accepted(all: &[Delivery]) -> BTreeSet<usize> {
     all.iter().filter(|got| got.is_accepted).map(|got| got.offset).collect()
 }
 
@@ -60,33 +60,33 @@ fn earlier_java_clients_accept_and_release_records() {
 /// The second delivery has one record of the batch. The broker would have to open the batch to send
 /// less than all of it.
 fn sends_whole_batches(java: &'static str) {
-    let mut stage = Stage::new(1, "");
-    stage.java = java;
-    stage.write(&[vec![record("la")], vec![record("a"); 99]].concat());
-    stage.work(1, 0, 100);
+    let mut harness = Harness::new(1, "");
+    harness.java = java;
+    harness.write(&[vec![record("la")], vec![record("a"); 99]].concat());
+    harness.work(1, 0, 100);
     for queue in CLIENTS {
-        let all = stage.until(queue, |all| accepted(all).len() == 100);
+        let all = harness.until(queue, |all| accepted(all).len() == 100);
         let deliveries: Vec<_> = all.iter().map(|got| (got.offset, got.count)).collect();
         let expected: Vec<_> = (0..100).map(|offset| (offset, 1)).chain([(0, 2)]).collect();
         assert_eq!(deliveries, expected, "{queue}");
         let bytes = |way| format!("sapwood_topic_bytes_{way}_total{{topic=\"{queue}\"}}");
-        let twice = 2.0 * stage.counted(&bytes("in"), 1.0);
-        assert!(stage.counted(&bytes("out"), twice) <= twice, "{queue}");
+        let twice = 2.0 * harness.counted(&bytes("in"), 1.0);
+        assert!(harness.counted(&bytes("out"), twice) <= twice, "{queue}");
     }
-    stage.assert_no("error");
+    harness.assert_no("error");
 }
 
 #[test]
 fn members_that_log_in_need_only_to_read_their_topic_even_with_dead_letters() {
-    let mut stage = Stage::secured(3, DEAD_LETTERS);
-    stage.write(&[record("x"), record("la"), record("a")]);
-    stage.work(1, 0, 10);
+    let mut harness = Harness::secured(3, DEAD_LETTERS);
+    harness.write(&[record("x"), record("la"), record("a")]);
+    harness.work(1, 0, 10);
     for queue in CLIENTS {
-        stage.until(queue, |all| accepted(all) == [1, 2].into());
-        let letters = stage.dead_letters(queue, |all| !all.is_empty());
+        harness.until(queue, |all| accepted(all) == [1, 2].into());
+        let letters = harness.dead_letters(queue, |all| !all.is_empty());
         assert_eq!(letters[0].value.as_deref(), Some(&b"x"[..]), "{queue}");
     }
-    stage.assert_no("error");
+    harness.assert_no("error");
 }
 
 #[test]
@@ -101,23 +101,23 @@ fn dead_letters_wait_five_minutes_for_their_topic() {
 }
 
 fn keeps_dead_letters(outage: Duration) {
-    let mut stage = Stage::new(5, DEAD_LETTERS);
+    let mut harness = Harness::new(5, DEAD_LETTERS);
     let numbered = |n: usize| record("x").key(n.to_string()).header("own", n.to_string());
-    stage.write(&(0..1000).map(numbered).collect::<Vec<_>>());
-    stage.cluster.brokers[4].kill();
-    stage.work(2, 0, 100);
+    harness.write(&(0..1000).map(numbered).collect::<Vec<_>>());
+    harness.cluster.brokers[4].kill();
+    harness.work(2, 0, 100);
     for queue in CLIENTS {
-        stage.until(queue, |all| all.len() >= 1000);
+        harness.until(queue, |all| all.len() >= 1000);
     }
     wait::pause(outage / 2);
-    stage.cluster.brokers[0].kill();
+    harness.cluster.brokers[0].kill();
     wait::pause(outage / 2);
-    stage.cluster.brokers[4].restart().expect("the broker restarts");
+    harness.cluster.brokers[4].restart().expect("the broker restarts");
     for queue in CLIENTS {
         let has_all = |all: &[consumer::Record]| {
             all.iter().map(|letter| header(letter, "own")).collect::<BTreeSet<_>>().len() == 1000
         };
-        for letter in stage.dead_letters(queue, has_all) {
+        for letter in harness.dead_letters(queue, has_all) {
             let about = |name| header(&letter, &format!("__dlq.errors.{name}"));
             let found = ["topic", "partition", "offset", "group", "message"].map(about);
             let own = header(&letter, "own");
@@ -126,20 +126,20 @@ fn keeps_dead_letters(outage: Duration) {
             assert_eq!(letter.value.as_deref(), Some(&b"x"[..]));
         }
     }
-    stage.assert_no("error poll");
+    harness.assert_no("error poll");
 }
 
 #[test]
 fn a_released_record_waits_longer_each_time_and_ends_as_a_dead_letter() {
     let backoff = "share.redelivery.backoff.ms=1000 share.redelivery.backoff.max.ms=4000";
-    let mut stage = Stage::new(1, &format!("{backoff} {DEAD_LETTERS}"));
-    stage.write(&[vec![record("l")], vec![record("a"); 100]].concat());
-    stage.work(1, 0, 10);
+    let mut harness = Harness::new(1, &format!("{backoff} {DEAD_LETTERS}"));
+    harness.write(&[vec![record("l")], vec![record("a"); 100]].concat());
+    harness.work(1, 0, 10);
     for queue in CLIENTS {
-        let letters = stage.dead_letters(queue, |all| !all.is_empty());
+        let letters = harness.dead_letters(queue, |all| !all.is_empty());
         let about = |name| header(&letters[0], &format!("__dlq.errors.{name}"));
         assert_eq!(["offset", "delivery.count"].map(about), ["0", "5"], "{queue}");
-        let all = stage.until(queue, |_| true);
+        let all = harness.until(queue, |_| true);
         let tries: Vec<_> = all.iter().filter(|got| got.offset == 0).collect();
         assert!(tries.iter().map(|got| got.count).eq(1..=5), "{queue}: {tries:?}");
         for (pair, least_ms) in tries.windows(2).zip([1000, 2000, 4000, 4000]) {
@@ -148,29 +148,29 @@ fn a_released_record_waits_longer_each_time_and_ends_as_a_dead_letter() {
         assert!(tries[4].at_ms - tries[3].at_ms < 8000, "{queue} has no maximum: {tries:?}");
         assert_eq!(accepted(&all[..all.len() - 1]).len(), 100, "{queue}: the others must flow");
     }
-    stage.assert_no("error");
+    harness.assert_no("error");
 }
 
 #[test]
 fn no_delayed_record_is_early_or_lost_when_the_leader_is_killed() {
-    let mut stage = Stage::new(3, "share.delivery.time.header=due");
+    let mut harness = Harness::new(3, "share.delivery.time.header=due");
     let at = |ms: i64| record("a").header("due", ms.to_string());
-    stage.write(&[at(wait::wall_ms() + HOUR_MS), record("a")]);
-    stage.work(2, 0, 500);
+    harness.write(&[at(wait::wall_ms() + HOUR_MS), record("a")]);
+    harness.work(2, 0, 500);
     for queue in CLIENTS {
-        stage.until(queue, |all| !all.is_empty());
+        harness.until(queue, |all| !all.is_empty());
     }
     // Every sixth record has no delay.
     let begin = wait::wall_ms() + 1000;
     let mut random = StdRng::seed_from_u64(7);
     let due = |n| (n % 6 > 0).then(|| begin + random.random_range(0..8000));
     let times: Vec<_> = (0..6000).map(due).collect();
-    stage.write(&times.iter().map(|due| due.map_or(record("a"), at)).collect::<Vec<_>>());
+    harness.write(&times.iter().map(|due| due.map_or(record("a"), at)).collect::<Vec<_>>());
     wait::pause(Duration::from_secs(5));
     let killed = wait::wall_ms();
-    stage.cluster.brokers[0].kill();
+    harness.cluster.brokers[0].kill();
     for queue in CLIENTS {
-        let all = stage.until(queue, |all| accepted(all).len() > times.len());
+        let all = harness.until(queue, |all| accepted(all).len() > times.len());
         assert!(!accepted(&all).contains(&0), "{queue}: the first record is due in an hour");
         let mut delays = Vec::new();
         for got in all.iter().filter(|got| got.offset >= 2) {
@@ -183,23 +183,27 @@ fn no_delayed_record_is_early_or_lost_when_the_leader_is_killed() {
         delays.sort_unstable();
         println!("{queue}: 99 % were late by at most {:?} ms", delays.get(delays.len() * 99 / 100));
     }
-    stage.assert_no("error poll");
+    harness.assert_no("error poll");
 }
 
 #[test]
 fn an_expired_backlog_is_counted_and_not_delivered() {
-    let mut stage = Stage::new(1, &format!("share.record.ttl.ms={HOUR_MS} {DEAD_LETTERS}"));
+    let mut harness = Harness::new(1, &format!("share.record.ttl.ms={HOUR_MS} {DEAD_LETTERS}"));
     let old = record("a").timestamp(TimestampMs(wait::wall_ms() - 2 * HOUR_MS));
-    stage.write(&[vec![old; 3000], vec![record("a")]].concat());
-    stage.work(1, 0, 500);
+    harness.write(&[vec![old; 3000], vec![record("a")]].concat());
+    harness.work(1, 0, 500);
     for queue in CLIENTS {
-        assert_eq!(stage.dead_letters(queue, |all| all.len() >= 3000).len(), 3000, "{queue}");
-        assert_eq!(accepted(&stage.until(queue, |all| !all.is_empty())), [3000].into(), "{queue}");
+        assert_eq!(harness.dead_letters(queue, |all| all.len() >= 3000).len(), 3000, "{queue}");
+        assert_eq!(
+            accepted(&harness.until(queue, |all| !all.is_empty())),
+            [3000].into(),
+            "{queue}"
+        );
         let labels = format!("group=\"{queue}\",topic=\"{queue}\",reason=\"expired\"");
         let expired = format!("sapwood_share_abandoned_records_total{{{labels}}}");
-        assert!(stage.counted(&expired, 3000.0) <= 3000.0, "{queue}");
+        assert!(harness.counted(&expired, 3000.0) <= 3000.0, "{queue}");
     }
-    stage.assert_no("error");
+    harness.assert_no("error");
 }
 
 #[test]
@@ -207,22 +211,22 @@ fn an_expired_backlog_is_counted_and_not_delivered() {
 fn fifty_members_accept_each_key_in_order_while_they_release_records_and_are_killed() {
     const KEYS: usize = 1000;
     const WORK_MS: u32 = 100;
-    let mut stage = Stage::new(1, "share.key.order=true");
+    let mut harness = Harness::new(1, "share.key.order=true");
     // Records with the same key are close, so that members would get them at the same time.
     let mut random = StdRng::seed_from_u64(7);
     let key = |offset: usize| offset / 30 * 10 + offset % 10;
     let mut plan = || if random.random_ratio(1, 10) { "la" } else { "a" };
     let records: Vec<_> = (0..3 * KEYS).map(|n| record(plan()).key(key(n).to_string())).collect();
-    stage.write(&records);
-    stage.work(10, WORK_MS, 1);
-    stage.work(40, WORK_MS, 1);
+    harness.write(&records);
+    harness.work(10, WORK_MS, 1);
+    harness.work(40, WORK_MS, 1);
     for (index, queue) in CLIENTS.into_iter().enumerate() {
-        stage.until(queue, |all| all.len() >= KEYS / 2);
-        stage.workers[index].kill();
+        harness.until(queue, |all| all.len() >= KEYS / 2);
+        harness.workers[index].kill();
     }
-    stage.work(10, WORK_MS, 1);
+    harness.work(10, WORK_MS, 1);
     for queue in CLIENTS {
-        let all = stage.until(queue, |all| accepted(all).len() == records.len());
+        let all = harness.until(queue, |all| accepted(all).len() == records.len());
         let mut latest = BTreeMap::new();
         for got in &all {
             match latest.insert(key(got.offset), got) {
@@ -244,19 +248,19 @@ fn fifty_members_accept_each_key_in_order_while_they_release_records_and_are_kil
 
 #[test]
 fn a_stuck_key_blocks_only_itself_and_a_busy_key_does_not_resend_its_batch() {
-    let mut stage = Stage::new(1, "share.key.order=true share.record.lock.duration.ms=600000");
-    stage.write(&[record("h").key("stuck"), record("a").key("stuck")]);
-    stage.work(2, 0, 10);
+    let mut harness = Harness::new(1, "share.key.order=true share.record.lock.duration.ms=600000");
+    harness.write(&[record("h").key("stuck"), record("a").key("stuck")]);
+    harness.work(2, 0, 10);
     for queue in CLIENTS {
-        stage.until(queue, |all| !all.is_empty());
+        harness.until(queue, |all| !all.is_empty());
     }
-    stage.write(&vec![record(&format!("a {:30}", "")).key("busy"); 1000]);
+    harness.write(&vec![record(&format!("a {:30}", "")).key("busy"); 1000]);
     for queue in CLIENTS {
-        let all = stage.until(queue, |all| accepted(all).len() >= 1000);
+        let all = harness.until(queue, |all| accepted(all).len() >= 1000);
         assert!(all.iter().map(|got| got.offset).eq([0].into_iter().chain(2..1002)), "{queue}");
         let bytes = |way| format!("sapwood_topic_bytes_{way}_total{{topic=\"{queue}\"}}");
-        let stored = stage.counted(&bytes("in"), 1.0);
-        assert!(stage.counted(&bytes("out"), stored) <= 5.0 * stored, "{queue}");
+        let stored = harness.counted(&bytes("in"), 1.0);
+        assert!(harness.counted(&bytes("out"), stored) <= 5.0 * stored, "{queue}");
     }
-    stage.assert_no("error");
+    harness.assert_no("error");
 }

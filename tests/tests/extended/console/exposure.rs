@@ -4,8 +4,8 @@
 use sapwood_tests::fixtures::logins::add_logins;
 use sapwood_tests::process::{Properties, Sapwood};
 
+use super::authorization::listen_everywhere;
 use super::console_client::{ConsoleClient, escape};
-use super::rights::listen_everywhere;
 
 const PAGES: [&str; 10] = [
     "/",

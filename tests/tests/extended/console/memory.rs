@@ -1,4 +1,5 @@
-//! Everything that a visitor keeps alive is charged to its account, and released afterwards.
+//! Everything that a console user keeps alive is charged to its memory pool, and released
+//! afterwards.
 
 use client::admin::NewTopic;
 use client::producer::{ProducerOptions, Record};
@@ -18,7 +19,7 @@ fn await_memory_usage(console_client: &ConsoleClient, are_large: bool) {
         let held = samples.get("sapwood_memory_pool_bytes{category=\"console\"}")?;
         ((held > 1e6) == are_large).then_some(())
     };
-    wait::until("the holdings", LIMIT, is_met).expect("they follow the visitor");
+    wait::until("the reservations", LIMIT, is_met).expect("they follow the user");
 }
 
 #[tokio::test]

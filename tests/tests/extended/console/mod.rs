@@ -1,10 +1,10 @@
 //! The console's forms, permissions and limits, and its pages for queues and schemas.
 
+mod authorization;
 mod changes;
 mod exposure;
 mod memory;
 mod queues;
-mod rights;
 mod schemas;
 mod secured;
 

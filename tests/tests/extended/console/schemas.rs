@@ -11,8 +11,8 @@ use sapwood_tests::test_client::TestClient;
 use schemas::{Registry, frame};
 use serde_json::{Value, json};
 
+use super::authorization::Secured;
 use super::console_client::{ConsoleClient, LIMIT, between, text};
-use super::rights::Secured;
 
 const PROTOBUF: &str =
     "syntax = \"proto3\"; message Event { string level = 1; string message = 2; }";

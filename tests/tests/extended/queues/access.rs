@@ -197,7 +197,7 @@ fn reject_one(queue: &Queue) -> Worker {
     worker
 }
 
-/// Waits until the leader gives this reason for keeping the letter of the first record.
+/// Waits until the leader gives this reason for keeping the dead letter of the first record.
 async fn await_refusal(queue: &Queue, reason: &str) {
     let is_explained =
         async || queue.describe().await.blockers.iter().any(|why| why.contains(reason));
@@ -222,7 +222,7 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
     queue.write(1);
     let _worker = reject_one(&queue);
     await_refusal(&queue, "topic.name lacks the permission").await;
-    // The copy is still her wish after an operator has taken the topic over.
+    // The copy is still made on her behalf after an operator has taken the topic over.
     queue.set(&[(TOPIC_GRANT, "self")]).await.expect("it is allowed");
     await_refusal(&queue, "copy.record.enable lacks the permission").await;
     queue.run("acl create --allow ada --operation read --topic jobs");
@@ -275,8 +275,8 @@ async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"job"[..]));
 }
 
-/// Regression test: a link set them with its own login, so letters that the source had denied were
-/// written after the switch.
+/// Regression test: a link set them with its own login, so dead letters that the source had denied
+/// were written after the switch.
 #[tokio::test]
 async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() {
     let source = Queue::start(&[
@@ -377,8 +377,8 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
     assert_eq!(failures.unwrap_or(0.0), 0.0, "no write has timed out on a paused connection");
 }
 
-/// Regression test: the letters of one group used up the quota of the brokers' user, which paused
-/// the letters of all groups.
+/// Regression test: the dead letters of one group used up the quota of the brokers' user, which
+/// paused the dead letters of all groups.
 #[tokio::test]
 async fn a_default_quota_for_users_does_not_pause_dead_letters() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;

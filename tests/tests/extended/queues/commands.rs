@@ -59,8 +59,8 @@ impl OperatedQueue {
         assert!(output.code == Some(code) && output.err.contains(why), "{words}: {output:?}");
     }
 
-    /// Replays, and returns the numbers of replayed, skipped, failed and remaining letters, and the
-    /// whole report.
+    /// Replays, and returns the numbers of replayed, skipped, failed and remaining dead letters,
+    /// and the whole report.
     #[track_caller]
     fn replay(&self, options: &str) -> ([i64; 4], Value) {
         let output = self.try_run(format!("queue replay workers -o json {options}").trim_end());
@@ -71,7 +71,7 @@ impl OperatedQueue {
         (counts, report)
     }
 
-    /// Rejects the next records, and waits until the dead letter topic has `total` letters.
+    /// Rejects the next records, and waits until the dead letter topic has `total` dead letters.
     async fn reject(&self, offsets: Range<i64>, total: usize) {
         let mut ada = self.join("ada");
         for offset in offsets {
@@ -92,11 +92,11 @@ impl OperatedQueue {
         read.expect("the jobs").into_values().flatten().collect()
     }
 
-    /// Posts 3,000 letters, and starts a replay that a quota slows down. Returns when it has
+    /// Posts 3,000 dead letters, and starts a replay that a quota slows down. Returns when it has
     /// committed some.
     async fn begin_slow_replay(&self) -> Child {
         let padded =
-            |number: i64| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 100));
+            |number: i64| dead_letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 100));
         self.post((0..3_000).map(padded)).await;
         self.run("quota set --client slow --produce 5kB");
         let mut command = self.command("queue replay workers -X client.id=slow");
@@ -107,11 +107,11 @@ impl OperatedQueue {
         child
     }
 
-    /// Replaces the dead letter topic by one with this many letters.
-    async fn recreate_letters(&self, count: i64) {
+    /// Replaces the dead letter topic by one with this many dead letters.
+    async fn recreate_dead_letter_topic(&self, count: i64) {
         self.run("topic delete dlq.jobs -y");
         self.run("queue create jobs -g workers");
-        self.post((0..count).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+        self.post((0..count).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     }
 
     async fn assert_replayed_once_and_in_order(&self) {
@@ -120,8 +120,8 @@ impl OperatedQueue {
     }
 }
 
-/// Returns a letter as the broker writes it. Its value is its offset.
-fn letter(group: &str, topic: &str, partition: i32, offset: i64) -> Record {
+/// Returns a dead letter as the broker writes it. Its value is its offset.
+fn dead_letter(group: &str, topic: &str, partition: i32, offset: i64) -> Record {
     signed(Record::new(name(LETTERS), offset.to_string()), group, topic, partition, offset)
 }
 
@@ -229,8 +229,8 @@ async fn a_job_returns_to_the_partition_of_its_key() {
     queue.client().admin().create_partitions(&name(TOPIC), 12).await.expect("more partitions");
     queue.run("queue create jobs -g workers");
     // Of 12 partitions, murmur2 maps the key to 4, and crc32 to 3.
-    let keyed = |partition: i32| letter(GROUP, TOPIC, partition, partition.into()).key("a");
-    queue.post([keyed(4), keyed(3), keyed(7), letter(GROUP, TOPIC, 9, 9)]).await;
+    let keyed = |partition: i32| dead_letter(GROUP, TOPIC, partition, partition.into()).key("a");
+    queue.post([keyed(4), keyed(3), keyed(7), dead_letter(GROUP, TOPIC, 9, 9)]).await;
     let mut seen = 0;
     for (partitioner, wanted) in [
         ("auto", [4, 3, 4, 9]),
@@ -251,21 +251,21 @@ async fn a_job_returns_to_the_partition_of_its_key() {
 }
 
 #[tokio::test]
-async fn a_forged_letter_does_not_steer_a_replay_and_can_be_skipped() {
+async fn a_forged_dead_letter_does_not_steer_a_replay_and_can_be_skipped() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create payments");
     queue.run("topic config set jobs max.message.bytes=10000");
     let oversized = signed(Record::new(name(LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
     queue
         .post([
-            letter(GROUP, TOPIC, 0, 1),
-            letter(GROUP, "payments", 0, 0),
-            signed(letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
-            letter("others", TOPIC, 0, 0),
+            dead_letter(GROUP, TOPIC, 0, 1),
+            dead_letter(GROUP, "payments", 0, 0),
+            signed(dead_letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
+            dead_letter("others", TOPIC, 0, 0),
             Record::new(name(LETTERS), "no letter"),
-            letter(GROUP, TOPIC, -1, 0),
+            dead_letter(GROUP, TOPIC, -1, 0),
             oversized,
-            letter(GROUP, TOPIC, 0, 2),
+            dead_letter(GROUP, TOPIC, 0, 2),
         ])
         .await;
     let (counts, report) = queue.replay("--skip-failed");
@@ -282,7 +282,7 @@ async fn a_forged_letter_does_not_steer_a_replay_and_can_be_skipped() {
 }
 
 #[tokio::test]
-async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
+async fn a_dead_letter_without_content_is_read_from_its_topic_or_reported() {
     let queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write_batch(["a", "b", "c"].map(|value| Record::new(name(TOPIC), value)));
     queue.reject(0..3, 3).await;
@@ -293,7 +293,8 @@ async fn a_letter_without_content_is_read_from_its_topic_or_reported() {
     assert_eq!(values, ["b", "c", "b", "c"].map(|value| Some(value.into())));
 }
 
-/// Regression: the position passed such letters, so that a later replay could not bring them back.
+/// Regression: the position passed such dead letters, so that a later replay could not bring them
+/// back.
 #[tokio::test]
 async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
     let queue = OperatedQueue::created("", |_| {}).await;
@@ -309,7 +310,7 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
         ),
     ] {
         let mail = signed(Record::new(name(LETTERS), noise(1, 5_000)), GROUP, "mail", 0, 0);
-        queue.post([letter(GROUP, TOPIC, 0, 0), mail, letter(GROUP, TOPIC, 0, 1)]).await;
+        queue.post([dead_letter(GROUP, TOPIC, 0, 0), mail, dead_letter(GROUP, TOPIC, 0, 1)]).await;
         queue.run(fault);
         assert_eq!(queue.replay("").0, [1, 0, 1, 2], "{fault}");
         let before = queue.client().read_as(&name(TOPIC), 1, Isolation::ReadUncommitted).await;
@@ -322,8 +323,8 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
     assert_eq!(queue.jobs(1).await.len(), 6);
 }
 
-/// Regression: a job behind an open transaction counted as gone, and a letter behind one was not
-/// counted at all.
+/// Regression: a job behind an open transaction counted as gone, and a dead letter behind one was
+/// not counted at all.
 #[tokio::test]
 async fn an_open_transaction_ends_a_replay_without_a_loss() {
     let queue = OperatedQueue::created("", |_| {}).await;
@@ -333,7 +334,7 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
     for topic in [TOPIC, LETTERS] {
         producer.begin_transaction().expect("it begins");
         producer.write(Record::new(name(topic), "undecided")).await.expect("it is written");
-        let empty = Record { value: None, ..letter(GROUP, TOPIC, 0, 1) };
+        let empty = Record { value: None, ..dead_letter(GROUP, TOPIC, 0, 1) };
         queue.post([Record::new(name(TOPIC), "job"), empty]).await;
         queue.refuses("queue replay workers --skip-failed", 1, "an open transaction holds back");
         producer.abort_transaction().await.expect("it ends");
@@ -345,9 +346,9 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
 }
 
 #[tokio::test]
-async fn a_replay_counts_the_letters_that_were_deleted_before_it() {
+async fn a_replay_counts_the_dead_letters_that_were_deleted_before_it() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post((0..4).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+    queue.post((0..4).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     queue.replay("-n 1");
     queue.run("topic trim dlq.jobs --offset 3 -y");
     let (counts, report) = queue.replay("");
@@ -370,7 +371,8 @@ async fn a_replay_says_that_a_share_group_has_the_name_of_its_position() {
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_replay_advances_under_a_low_quota() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    let padded = |number| letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 1_000));
+    let padded =
+        |number| dead_letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 1_000));
     queue.post((0..300).map(padded)).await;
     queue.run("quota set --topic jobs --produce 5KiB");
     let output = queue.command("queue replay workers").output().expect("it runs");
@@ -384,15 +386,15 @@ async fn a_replay_advances_under_a_low_quota() {
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 300_000))]).await;
+    queue.post([dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 300_000))]).await;
     queue.run("quota set --topic jobs --produce 5KiB");
     let output = queue.command("queue replay workers --timeout 1h").output().expect("it runs");
     assert!(output.status.success(), "{output:?}");
     assert_eq!(queue.replay("").0, [0; 4]);
 }
 
-/// Makes a letter without content, and lets `reuse` free the offset of its job. A replay must not
-/// take the next record there.
+/// Makes a dead letter without content, and lets `reuse` free the offset of its job. A replay must
+/// not take the next record there.
 async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut OperatedQueue)) {
     let mut queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write(1);
@@ -456,7 +458,7 @@ async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
 #[tokio::test]
 async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
+    queue.post([dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
     let transaction = || queue.try_run("txn describe workers.replay -o json").out;
     // A quota stalls each replay after it has written the job. The timeout tells their transactions
     // apart.
@@ -493,7 +495,7 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
 #[tokio::test]
 async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post((0..3).map(|offset| letter(GROUP, TOPIC, 0, offset))).await;
+    queue.post((0..3).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     let (_, closed) = std::io::pipe().expect("a pipe");
     for (options, out) in [("", Stdio::null()), (" -q", Stdio::null()), ("", closed.into())] {
         let mut replay = queue.command(&format!("queue replay workers --from-start -n 1{options}"));
@@ -508,11 +510,11 @@ async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
 }
 
 #[tokio::test]
-async fn a_replay_names_a_letter_before_it_skips_it() {
+async fn a_replay_names_a_dead_letter_before_it_skips_it() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic config set jobs max.message.bytes=1000");
-    let oversized = letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 5_000));
-    for (offset, failing) in [letter(GROUP, "gone", 0, 0), oversized].into_iter().enumerate() {
+    let oversized = dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 5_000));
+    for (offset, failing) in [dead_letter(GROUP, "gone", 0, 0), oversized].into_iter().enumerate() {
         queue.post([failing]).await;
         let words = "queue replay workers --skip-failed -q -o csv";
         let (_, closed) = std::io::pipe().expect("a pipe");
@@ -530,7 +532,7 @@ async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
     let queue = OperatedQueue::created("", |_| {}).await;
     let slow = queue.begin_slow_replay().await;
     signal::freeze(slow.id());
-    queue.recreate_letters(3_000).await;
+    queue.recreate_dead_letter_topic(3_000).await;
     queue.run("quota unset --client slow");
     signal::thaw(slow.id());
     let error = String::from_utf8(slow.wait_with_output().expect("it ends").stderr).expect("text");
@@ -541,7 +543,7 @@ async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
 #[tokio::test]
 async fn a_replay_refuses_the_position_of_another_topic() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([letter(GROUP, TOPIC, 0, 0)]).await;
+    queue.post([dead_letter(GROUP, TOPIC, 0, 0)]).await;
     queue.replay("");
     let admin = queue.client().admin();
     for (group, cure) in [
@@ -550,7 +552,7 @@ async fn a_replay_refuses_the_position_of_another_topic() {
     ] {
         let late = admin.committed_offsets(group).await.expect("the position");
         let late = late.into_iter().filter_map(|(of, it)| Some((of, it?))).collect();
-        queue.recreate_letters(3).await;
+        queue.recreate_dead_letter_topic(3).await;
         admin.commit_offsets(group, &late).await.expect("it arrives after the deletion");
         queue.refuses("queue replay workers", 1, "belongs to another topic");
         queue.run(cure);
@@ -601,12 +603,12 @@ async fn the_position_outlives_the_retention_of_offsets() {
         it.set("offsets.retention.minutes", "1").set("offsets.retention.check.interval.ms", "1000");
     })
     .await;
-    queue.post([letter(GROUP, TOPIC, 0, 0)]).await;
+    queue.post([dead_letter(GROUP, TOPIC, 0, 0)]).await;
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
     let admin = queue.client().admin();
     let has_expired =
         async || admin.committed_offsets("workers.replay").await.is_ok_and(|it| it.is_empty());
     wait::until_async("the expiry", 3 * LIMIT, has_expired).await.expect("they expire");
-    queue.post([letter(GROUP, TOPIC, 0, 1)]).await;
+    queue.post([dead_letter(GROUP, TOPIC, 0, 1)]).await;
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
 }

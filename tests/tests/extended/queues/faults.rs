@@ -46,7 +46,7 @@ async fn acknowledgements_and_delivery_counts_survive_pruning_and_a_crash() {
 }
 
 #[tokio::test]
-async fn a_full_disk_takes_acknowledgements_and_keeps_dead_letters_waiting() {
+async fn a_full_disk_accepts_acknowledgements_and_keeps_dead_letters_waiting() {
     let queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS)]).await;
     queue.create_dead_letter_topic().await;
     queue.write(2);

@@ -11,13 +11,13 @@ use sapwood_tests::process::{Cluster, signal};
 use super::*;
 
 /// Three brokers. Broker 1 leads a topic with two records of one key, and Ada holds the first.
-struct Scene {
+struct Fixture {
     cluster: Cluster,
     client: TestClient,
     ada: Worker,
 }
 
-impl Scene {
+impl Fixture {
     async fn start(settings: &[(&str, &str)]) -> Self {
         let cluster = Cluster::start_with(3, |id, properties| {
             short_timeouts(id, properties);
@@ -120,92 +120,92 @@ fn job(key: &'static str) -> Record {
 
 /// Defines a test for each way to move the partition to broker 2.
 macro_rules! moves {
-    ($($name:ident: $settings:expr, |$scene:ident| $begin:expr;)+) => {$(
+    ($($name:ident: $settings:expr, |$fixture:ident| $begin:expr;)+) => {$(
         #[tokio::test(flavor = "multi_thread")]
         async fn $name() {
-            let mut $scene = Scene::start(&$settings).await;
+            let mut $fixture = Fixture::start(&$settings).await;
             $begin;
-            $scene.await_pause().await;
-            $scene.client.write([job("b")]).await.expect("producers are served");
-            $scene.bob_at(1).assert_idle();
-            assert_eq!($scene.leader().await, Some(1));
-            $scene.ada.decide(0..1, AcknowledgeType::Accept);
-            $scene.assert_after_the_move(&[(1, 1), (2, 1)]).await;
+            $fixture.await_pause().await;
+            $fixture.client.write([job("b")]).await.expect("producers are served");
+            $fixture.bob_at(1).assert_idle();
+            assert_eq!($fixture.leader().await, Some(1));
+            $fixture.ada.decide(0..1, AcknowledgeType::Accept);
+            $fixture.assert_after_the_move(&[(1, 1), (2, 1)]).await;
         }
     )+};
 }
 
 moves! {
-    an_election_waits_for_the_locks: [], |scene| {
-        scene.reassign(&[2, 1, 3]).await;
-        assert_eq!(scene.elect(100), ErrorCode::RequestTimedOut);
-        assert!(scene.run("topic elect jobs --timeout 6s").contains("when share groups have finished"));
+    an_election_waits_for_the_locks: [], |fixture| {
+        fixture.reassign(&[2, 1, 3]).await;
+        assert_eq!(fixture.elect(100), ErrorCode::RequestTimedOut);
+        assert!(fixture.run("topic elect jobs --timeout 6s").contains("when share groups have finished"));
     };
     an_automatic_election_waits_for_the_locks:
         [("auto.leader.rebalance.enable", "true"), ("leader.imbalance.check.interval.seconds", "1")],
-        |scene| scene.reassign(&[2, 1, 3]).await;
-    a_reassignment_waits_for_the_locks: [], |scene| scene.reassign(&[2, 3]).await;
-    a_stopping_broker_gives_up_its_other_partitions_and_waits_for_the_locks: [], |scene| {
-        let other = replicas::create(&scene.client, 1, &[1, 2, 3], 1).await;
-        signal::terminate(scene.cluster.brokers[0].pid());
-        replicas::until(&scene.client, &other, |leader, _| leader == Some(NodeId(2))).await;
+        |fixture| fixture.reassign(&[2, 1, 3]).await;
+    a_reassignment_waits_for_the_locks: [], |fixture| fixture.reassign(&[2, 3]).await;
+    a_stopping_broker_gives_up_its_other_partitions_and_waits_for_the_locks: [], |fixture| {
+        let other = replicas::create(&fixture.client, 1, &[1, 2, 3], 1).await;
+        signal::terminate(fixture.cluster.brokers[0].pid());
+        replicas::until(&fixture.client, &other, |leader, _| leader == Some(NodeId(2))).await;
     };
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_election_that_ends_in_time_succeeds() {
-    let mut scene = Scene::start(&[]).await;
-    scene.ada.decide(0..1, AcknowledgeType::Accept);
-    scene.reassign(&[2, 1, 3]).await;
-    assert_eq!(scene.elect(60_000), ErrorCode::None);
-    scene.assert_after_the_move(&[(1, 1)]).await;
+    let mut fixture = Fixture::start(&[]).await;
+    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    fixture.reassign(&[2, 1, 3]).await;
+    assert_eq!(fixture.elect(60_000), ErrorCode::None);
+    fixture.assert_after_the_move(&[(1, 1)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_cannot_hold_up_a_move_beyond_the_limit() {
-    let mut scene = Scene::start(&[]).await;
-    scene.reassign(&[2, 3]).await;
-    scene.await_pause().await;
-    scene.ada.decide(0..1, AcknowledgeType::Renew);
-    scene.run("cluster config set group.share.handover.timeout.ms=500");
-    scene.assert_after_the_move(&[(0, 1)]).await;
+    let mut fixture = Fixture::start(&[]).await;
+    fixture.reassign(&[2, 3]).await;
+    fixture.await_pause().await;
+    fixture.ada.decide(0..1, AcknowledgeType::Renew);
+    fixture.run("cluster config set group.share.handover.timeout.ms=500");
+    fixture.assert_after_the_move(&[(0, 1)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_signal_ends_the_wait_of_a_stopping_broker() {
-    let mut scene = Scene::start(&[]).await;
-    signal::terminate(scene.cluster.brokers[0].pid());
-    scene.await_pause().await;
-    assert!(scene.cluster.brokers[0].stop().expect("it stops").success());
-    assert!(scene.cluster.brokers[0].child().output().contains("waiting for share groups to"));
-    scene.assert_after_the_move(&[(0, 1)]).await;
+    let mut fixture = Fixture::start(&[]).await;
+    signal::terminate(fixture.cluster.brokers[0].pid());
+    fixture.await_pause().await;
+    assert!(fixture.cluster.brokers[0].stop().expect("it stops").success());
+    assert!(fixture.cluster.brokers[0].child().output().contains("waiting for share groups to"));
+    fixture.assert_after_the_move(&[(0, 1)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn delivery_resumes_when_a_move_is_cancelled() {
-    let mut scene = Scene::start(&[]).await;
-    scene.reassign(&[2, 3]).await;
-    scene.await_pause().await;
-    scene.client.write([job("b")]).await.expect("a record");
-    scene.reassign(&[1, 2, 3]).await;
-    assert_eq!(scene.bob_at(1).take(9), [(2, 1)]);
-    scene.ada.decide(0..1, AcknowledgeType::Accept);
-    assert_eq!(scene.ada.take(1), [(1, 1)]);
+    let mut fixture = Fixture::start(&[]).await;
+    fixture.reassign(&[2, 3]).await;
+    fixture.await_pause().await;
+    fixture.client.write([job("b")]).await.expect("a record");
+    fixture.reassign(&[1, 2, 3]).await;
+    assert_eq!(fixture.bob_at(1).take(9), [(2, 1)]);
+    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    assert_eq!(fixture.ada.take(1), [(1, 1)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_epoch_of_the_same_leader_keeps_the_locks_and_stores_the_outcomes() {
-    let mut scene = Scene::start(&[]).await;
-    scene.reassign(&[1, 2]).await;
-    let client = TestClient::to(scene.cluster.brokers[0].address());
+    let mut fixture = Fixture::start(&[]).await;
+    fixture.reassign(&[1, 2]).await;
+    let client = TestClient::to(fixture.cluster.brokers[0].address());
     replicas::until(&client, &name(TOPIC), |_, in_sync| in_sync.len() == 2).await;
-    scene.client.write([job("b"), job("b")]).await.expect("records");
-    let mut bob = scene.bob_at(1);
+    fixture.client.write([job("b"), job("b")]).await.expect("records");
+    let mut bob = fixture.bob_at(1);
     assert_eq!(bob.take(9), [(2, 1)]);
     bob.decide(2..3, AcknowledgeType::Accept);
-    scene.ada.decide(0..1, AcknowledgeType::Accept);
-    scene.cluster.brokers[0].kill();
-    scene.await_move().await;
-    scene.cluster.brokers[0].restart().expect("it starts");
-    scene.assert_after_the_move(&[(1, 1), (3, 1)]).await;
+    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    fixture.cluster.brokers[0].kill();
+    fixture.await_move().await;
+    fixture.cluster.brokers[0].restart().expect("it starts");
+    fixture.assert_after_the_move(&[(1, 1), (3, 1)]).await;
 }

@@ -101,7 +101,7 @@ async fn a_fetch_does_not_wait_while_another_leader_has_a_backlog() {
 }
 
 #[tokio::test]
-async fn a_backlog_behind_the_limit_on_locks_is_hinted_only_when_there_is_room() {
+async fn a_backlog_behind_the_limit_on_locks_is_hinted_only_when_there_is_capacity() {
     let mut it = Leaders::start("share.partition.max.record.locks=100").await;
     for _ in 0..101 {
         it.write();

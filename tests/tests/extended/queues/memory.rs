@@ -1,4 +1,4 @@
-//! A tenant pays for its sessions and windows, and takes no room from another.
+//! A tenant is charged for its sessions and windows, and takes no memory from another.
 
 use sapwood_tests::fixtures::logins::add_logins;
 
@@ -64,7 +64,7 @@ async fn fetches_for_groups_that_do_not_exist_are_limited_and_leave_no_task() {
 }
 
 #[tokio::test]
-async fn a_tenant_pays_for_the_partitions_of_its_sessions() {
+async fn a_tenant_is_charged_for_the_partitions_of_its_sessions() {
     let (queue, mut ada) = start(&[]).await;
     let mut eve = RawClient::connect(queue.broker.address());
     let is_refused = |number| {
@@ -76,7 +76,7 @@ async fn a_tenant_pays_for_the_partitions_of_its_sessions() {
 }
 
 #[tokio::test]
-async fn a_window_stops_growing_when_its_tenant_has_no_room() {
+async fn a_window_stops_growing_when_its_tenant_has_no_headroom() {
     let (queue, mut ada) = start(&[("share.delivery.delay.ms", "600000")]).await;
     for _ in 0..6 {
         queue.write(10_000);
@@ -89,9 +89,9 @@ async fn a_window_stops_growing_when_its_tenant_has_no_room() {
 }
 
 /// Regression test: dead letters kept their records in memory while they waited for a quota, and no
-/// account was charged.
+/// memory pool was charged.
 #[tokio::test]
-async fn a_tenant_pays_for_a_dead_letter_that_waits_for_its_topic() {
+async fn a_tenant_is_charged_for_a_dead_letter_that_waits_for_its_topic() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
     queue.create_dead_letter_topic().await;
     queue.run("quota set --topic dlq.jobs --produce 1KB");

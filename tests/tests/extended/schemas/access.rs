@@ -77,7 +77,7 @@ async fn a_user_sees_only_the_schemas_of_its_topics_and_each_denial_is_audited()
 }
 
 #[tokio::test]
-async fn a_user_that_fills_its_share_stops_nobody_else_even_after_a_restart() {
+async fn a_user_that_fills_its_share_stops_no_other_user_even_after_a_restart() {
     let (mut broker, _, [ada, eve]) = start();
     let large = |number: usize| {
         let schema = json!({"type": "record", "name": "A", "doc": number.to_string().repeat(300_000), "fields": []});

@@ -73,7 +73,7 @@ impl Secured {
 }
 
 #[tokio::test]
-async fn a_password_over_tls_has_the_rights_of_its_user() {
+async fn a_password_over_tls_has_the_permissions_of_its_user() {
     let port = Secured::start("ada", |_, _| {});
     run(&port.broker, "user create ada --password hers");
     assert_eq!(port.statuses(None, |it| it.basic_auth("ada", Some("hers"))).await, [200, 403]);
@@ -82,7 +82,7 @@ async fn a_password_over_tls_has_the_rights_of_its_user() {
 }
 
 #[tokio::test]
-async fn a_client_certificate_has_the_rights_of_its_subject() {
+async fn a_client_certificate_has_the_permissions_of_its_subject() {
     let port = Secured::start("CN=ada", |properties, authority| {
         properties
             .set("listener.name.registry.ssl.client.auth", "required")
@@ -101,7 +101,7 @@ async fn a_client_certificate_has_the_rights_of_its_subject() {
 }
 
 #[tokio::test]
-async fn a_bearer_token_has_the_rights_of_its_subject() {
+async fn a_bearer_token_has_the_permissions_of_its_subject() {
     let [ours, foreign] = [(); 2].map(|()| Provider::start("ada", 600).expect("a provider"));
     let port = Secured::start("ada", |properties, _| {
         properties

@@ -146,7 +146,7 @@ async fn an_unreadable_record_stops_changes_until_an_operator_accepts_it() {
 }
 
 #[tokio::test]
-async fn a_copy_answers_for_known_schemas_and_takes_new_ones_after_the_switch() {
+async fn a_copy_answers_for_known_schemas_and_accepts_new_ones_after_the_switch() {
     let (old, source) = start();
     let (new, api) = start();
     let first = record("first", "int");

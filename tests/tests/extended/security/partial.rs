@@ -18,13 +18,13 @@ const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
 
 /// A broker with the topics `logs` and `secret`. The users `ada` and `bob` may do everything with
 /// `logs` and with all groups.
-struct Stage {
+struct Harness {
     broker: Sapwood,
     guarded: SocketAddr,
     dir: TempDir,
 }
 
-impl Stage {
+impl Harness {
     fn set() -> Self {
         let dir = TempDir::new().expect("a directory");
         let mut guarded = String::new();
@@ -36,19 +36,20 @@ impl Stage {
             properties.set("audit.log.file", &dir.path().join("audit.log").display().to_string());
             properties.set("audit.log.allowed", "ALL");
         });
-        let stage = Self {
+        let harness = Self {
             broker: broker.expect("a broker"),
             guarded: guarded.parse().expect("an address"),
             dir,
         };
         for topic in ["logs", "secret"] {
-            stage.run(&format!("topic create {topic} -p 3"));
+            harness.run(&format!("topic create {topic} -p 3"));
         }
         for user in ["ada", "bob"] {
-            stage.run(&format!("user create {user} --password known"));
-            stage.run(&format!("acl create --allow {user} --operation all --topic logs --group *"));
+            harness.run(&format!("user create {user} --password known"));
+            harness
+                .run(&format!("acl create --allow {user} --operation all --topic logs --group *"));
         }
-        stage
+        harness
     }
 
     fn run(&self, command: &str) -> String {
@@ -81,22 +82,22 @@ fn fetch(topics: &[&'static str]) -> FetchRequest {
 /// Previously, the broker authorized the topic given by id, but deleted the one given by name.
 #[test]
 fn the_id_of_one_topic_does_not_authorize_deleting_another() {
-    let stage = Stage::set();
-    let mut ada = stage.user("ada");
+    let harness = Harness::set();
+    let mut ada = harness.user("ada");
     let own = ada.call(12, &MetadataRequest::default().with_topics(None)).topics.remove(0);
     let mixed = delete_topics_request::DeleteTopicState::default()
         .with_name(Some(name("secret")))
         .with_topic_id(own.topic_id);
     let deleted = ada.call(6, &DeleteTopicsRequest::default().with_topics(vec![mixed]));
     assert_eq!(deleted.responses[0].error_code, DENIED);
-    assert!(stage.run("topic list").contains("secret"));
+    assert!(harness.run("topic list").contains("secret"));
 }
 
 #[test]
 fn a_fetch_session_belongs_to_the_principal_that_created_it() {
-    let stage = Stage::set();
-    let mut ada = stage.user("ada");
-    let mut bob = stage.user("bob");
+    let harness = Harness::set();
+    let mut ada = harness.user("ada");
+    let mut bob = harness.user("bob");
     let ids = [(); 3].map(|()| ada.call(11, &fetch(&["logs"])).session_id);
     assert!(
         !ids.contains(&0) && ids[1].wrapping_sub(ids[0]) != ids[2].wrapping_sub(ids[1]),
@@ -113,16 +114,16 @@ fn a_fetch_session_belongs_to_the_principal_that_created_it() {
 
 #[test]
 fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once() {
-    let mut stage = Stage::set();
-    let mut ada = stage.user("ada");
+    let mut harness = Harness::set();
+    let mut ada = harness.user("ada");
     ada.call_at_once(3, 11, &fetch(&["logs", "secret"]));
     let login = SaslAuthenticateRequest::default().with_auth_bytes("\0bob\0guessed".into());
-    let mut guesser = RawClient::connect(stage.guarded);
+    let mut guesser = RawClient::connect(harness.guarded);
     guesser.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
     assert_ne!(guesser.call(2, &login).error_code, 0);
 
     let audit = wait::until("the failed login in the audit log", SOON, || {
-        let lines = fs::read_to_string(stage.dir.path().join("audit.log")).ok()?;
+        let lines = fs::read_to_string(harness.dir.path().join("audit.log")).ok()?;
         lines.contains(r#""name":"SASL_PLAINTEXT","allowed":false"#).then_some(lines)
     });
     let audit = audit.expect("the audit log is written");
@@ -137,7 +138,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
     );
 
     let log = wait::until("the failed login in the broker's log", SOON, || {
-        Some(stage.broker.child().output()).filter(|log| log.contains("failed to authenticate"))
+        Some(harness.broker.child().output()).filter(|log| log.contains("failed to authenticate"))
     });
     let log = log.expect("the login is logged");
     for (message, fields) in [
@@ -160,7 +161,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
 /// allowed to describe.
 #[test]
 fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
-    let stage = Stage::set();
+    let harness = Harness::set();
     let topic = |topic| {
         let topic =
             offset_commit_request::OffsetCommitRequestTopic::default().with_name(name(topic));
@@ -170,14 +171,14 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
     let commit = OffsetCommitRequest::default()
         .with_group_id(group())
         .with_topics(["logs", "secret"].map(topic).into());
-    let mut operator = RawClient::connect(stage.broker.address());
+    let mut operator = RawClient::connect(harness.broker.address());
     let committed = wait::until("a commit", SOON, || {
         operator.call(3, &FindCoordinatorRequest::default().with_key(group().0));
         (operator.call(8, &commit).topics[0].partitions[0].error_code == 0).then_some(())
     });
     committed.expect("the group has a coordinator");
 
-    let mut ada = stage.user("ada");
+    let mut ada = harness.user("ada");
     let single =
         ada.call(7, &OffsetFetchRequest::default().with_group_id(group()).with_topics(None));
     assert_eq!(
@@ -198,23 +199,23 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
 /// has.
 #[test]
 fn a_denied_topic_does_not_count_towards_a_page() {
-    let stage = Stage::set();
+    let harness = Harness::set();
     let topic =
         |topic| describe_topic_partitions_request::TopicRequest::default().with_name(name(topic));
     let describe = DescribeTopicPartitionsRequest::default()
         .with_topics(["logs", "secret"].map(topic).into())
         .with_response_partition_limit(4);
-    let page = stage.user("ada").call(0, &describe);
+    let page = harness.user("ada").call(0, &describe);
     assert_eq!(page.topics.iter().map(|topic| topic.error_code).collect::<Vec<_>>(), [0, DENIED]);
     assert_eq!(page.next_cursor, None);
 }
 
 #[test]
 fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
-    let stage = Stage::set();
-    stage.run("acl create --allow ada --operation create --topic new");
-    stage.run("acl create --allow ada --operation describe --topic missing");
-    let mut ada = stage.user("ada");
+    let harness = Harness::set();
+    harness.run("acl create --allow ada --operation create --topic new");
+    harness.run("acl create --allow ada --operation describe --topic missing");
+    let mut ada = harness.user("ada");
     let new = create_topics_request::CreatableTopic::default()
         .with_name(name("new"))
         .with_num_partitions(-1)
@@ -234,8 +235,8 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
 /// connection if a response needed one.
 #[test]
 fn long_names_do_not_break_the_responses_of_old_versions() {
-    let stage = Stage::set();
-    let mut operator = RawClient::connect(stage.broker.address());
+    let harness = Harness::set();
+    let mut operator = RawClient::connect(harness.broker.address());
     let long = |bytes| StrBytes::from_string("x".repeat(bytes));
     let missing = describe_configs_request::DescribeConfigsResource::default()
         .with_resource_type(protocol::ConfigResourceKind::Broker.code())
@@ -253,7 +254,7 @@ fn long_names_do_not_break_the_responses_of_old_versions() {
         .with_operation(Operation::Read.code())
         .with_permission_type(Permission::Allow.code());
     // As in Kafka, the decoder refuses such a name, so it is never stored.
-    let response = |frame: Vec<u8>| RawClient::connect(stage.broker.address()).try_send(&frame);
+    let response = |frame: Vec<u8>| RawClient::connect(harness.broker.address()).try_send(&frame);
     assert_eq!(response(frame(3, &CreateAclsRequest::default().with_creations(vec![acl]))), None);
 
     let user = alter_client_quotas_request::EntityData::default()
@@ -268,8 +269,8 @@ fn long_names_do_not_break_the_responses_of_old_versions() {
 
 #[test]
 fn describing_the_controllers_needs_alter_on_the_cluster() {
-    let stage = Stage::set();
-    let mut ada = stage.user("ada");
+    let harness = Harness::set();
+    let mut ada = harness.user("ada");
     let mut describe =
         |kind| ada.call(1, &DescribeClusterRequest::default().with_endpoint_type(kind)).error_code;
     assert_eq!([describe(1), describe(2)], [0, ErrorCode::ClusterAuthorizationFailed.code()]);

@@ -177,7 +177,7 @@ async fn a_broker_that_no_longer_uploads_removes_tombstones() {
 }
 
 #[tokio::test]
-async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
+async fn a_full_copy_replaces_obsolete_remote_segments_in_the_same_leader_epoch() {
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let first = folder.remote_segments()[0].epoch_range;
@@ -203,7 +203,7 @@ async fn a_full_copy_replaces_obsolete_runs_in_the_same_leader_epoch() {
 }
 
 #[tokio::test]
-async fn the_value_of_a_deleted_key_leaves_the_store_after_the_compaction_lag() {
+async fn the_value_of_a_deleted_key_is_removed_from_the_store_after_the_compaction_lag() {
     let folder = Folder::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;

@@ -55,7 +55,7 @@ async fn a_remote_segment_that_is_empty_or_corrupt_is_uploaded_again_before_its_
 }
 
 #[tokio::test]
-async fn the_garbage_collection_has_runs_repaired_that_nobody_reads_even_by_a_new_leader() {
+async fn the_garbage_collection_has_unread_remote_segments_repaired_even_by_a_new_leader() {
     let folder = Folder::create();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         _ = properties.set("remote.scrub.interval.ms", "600")

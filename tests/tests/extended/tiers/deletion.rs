@@ -24,7 +24,7 @@ async fn a_trim_inside_a_remote_segment_survives_a_crash() {
 }
 
 #[tokio::test]
-async fn retention_takes_whole_remote_segments_by_size_and_by_time() {
+async fn retention_deletes_whole_remote_segments_by_size_and_by_time() {
     let folder = Folder::create();
     let mut tiered = Tiered::with_history(&folder);
     let remote_segments = folder.remote_segments();

@@ -46,7 +46,7 @@ async fn a_partition_that_has_lost_its_directory_continues_after_its_history() {
 }
 
 #[tokio::test]
-async fn a_new_replica_copies_only_the_incremental_segment_and_serves_the_history_when_it_leads() {
+async fn a_new_replica_copies_only_the_tail_and_serves_the_history_when_it_leads() {
     let folder = Folder::create();
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);

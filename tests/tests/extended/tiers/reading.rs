@@ -66,7 +66,8 @@ fn list_offsets_knows_both_tiers() {
 }
 
 #[tokio::test]
-async fn read_committed_skips_aborted_transactions_that_span_runs_and_stops_at_open_ones() {
+async fn read_committed_skips_aborted_transactions_that_span_remote_segments_and_stops_at_open_ones()
+ {
     const MARKERS_END: i64 = 1_029;
     const OPEN: i64 = 3_077;
     const LAST_MARKER: i64 = 4_102;

@@ -1,7 +1,7 @@
 //! Long operations on whole clusters: adding, draining, balancing and restoring brokers.
 
 mod balancing;
-mod guard_rails;
+mod disk_warning;
 mod identity;
 mod kubernetes;
 mod procedures;

@@ -109,7 +109,7 @@ async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicN
 /// Previously, a missing folder was noticed only if a periodic checkpoint had listed it, which
 /// could take a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
+async fn a_replica_whose_new_directory_was_deleted_does_not_become_leader() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = create(&client, 1, &[2, 3], 2).await;

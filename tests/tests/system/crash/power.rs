@@ -4,7 +4,7 @@ use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::loop_fs::LoopFs;
 use sapwood_tests::process::{Properties, Sapwood};
 
-const CUTS: usize = 5;
+const POWER_CUTS: usize = 5;
 
 #[test]
 fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
@@ -17,7 +17,7 @@ fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
         Endurance::new(broker.address(), "power").expect("the client").under_power_cuts();
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
-    for cut in 0..CUTS {
+    for cut in 0..POWER_CUTS {
         endurance.await_more(300, &mut shipping).expect("records are acknowledged");
         // Topic creation must also be durable once it is acknowledged.
         let other =

@@ -73,7 +73,7 @@ fn upgrades(machine: &Machine, command: &str) {
     assert!(refusal.contains("node 2 cannot be stopped safely"), "{refusal}");
     assert!(refusal.contains("logs-0"), "{refusal}");
 
-    // Without a majority, nobody can answer, and the last node must not be mistaken for a single
+    // Without a majority, no node can respond, and the last node must not be mistaken for a single
     // broker.
     machine.sh("systemctl stop node-1");
     upgrade(false);

@@ -20,7 +20,7 @@ use sapwood_engine::group::*;
 use sapwood_engine::machine::Ticket;
 use sapwood_engine::metadata::{Image, Topic};
 
-use super::{Step, Subject, Violation, World, hold, replayed};
+use super::{Step, Subject, TestHost, Violation, hold, replayed};
 use crate::topics;
 
 /// The coordinator, with limits low enough for a short run to reach them.
@@ -28,7 +28,7 @@ struct Groups;
 
 impl Subject for Groups {
     type Machine = Coordinator;
-    type Hard = Stored;
+    type HardState = Stored;
 
     fn fresh(&self) -> Coordinator {
         Coordinator::new(GroupConfig { consumer_size_max: 4, ..GroupConfig::default() })
@@ -96,7 +96,7 @@ impl Client {
 }
 
 struct Run {
-    world: World<'static, Groups>,
+    host: TestHost<'static, Groups>,
     clients: BTreeMap<u8, Client>,
     image: Arc<Image>,
     /// An earlier metadata image, which some brokers still have.
@@ -110,7 +110,7 @@ impl Run {
         let clients = (0..CLIENTS).map(|client| (client, Client::default()));
         let image = image(&[3, 0, 2]);
         Self {
-            world: World::new(&Groups),
+            host: TestHost::new(&Groups),
             clients: clients.collect(),
             older: Arc::clone(&image),
             image,
@@ -131,8 +131,8 @@ impl Run {
             18 => self.leave(client, variant, wait),
             19 => self.change_topics(variant),
             21 => self.commit(client, wait),
-            20 => self.world.forget(),
-            _ => self.world.wait(wait),
+            20 => self.host.forget(),
+            _ => self.host.wait(wait),
         }
     }
 
@@ -156,7 +156,7 @@ impl Run {
         self.older = Arc::clone(&self.image);
         let input = Input::TopicsDeleted(vec![topic(TOPICS[2])]);
         let step = Step { wait: Duration::ZERO, input };
-        self.world.step(&step)?;
+        self.host.step(&step)?;
         self.steps.push(step);
         Ok(())
     }
@@ -284,7 +284,7 @@ impl Run {
     /// Joins and syncs with the classic protocol, or sends a heartbeat. The assignor is eager or
     /// cooperative, depending on `variant`.
     fn send_classic(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
-        self.world.wait(wait)?;
+        self.host.wait(wait)?;
         let is_alone = self.group().is_none_or(|group| group.members.is_empty());
         let known = self.clients.get_mut(&client).expect("the client exists");
         if is_alone && known.epoch == 0 {
@@ -450,18 +450,18 @@ impl Run {
     ) -> Result<Option<Reply>, Violation> {
         let ticket = Ticket(self.steps.len() as u64 + 1);
         let step = Step { wait, input: Input::Request(ticket, request) };
-        self.world.step(&step)?;
+        self.host.step(&step)?;
         self.steps.push(step);
-        let said = self.world.said.split_off(self.heard);
+        let said = self.host.said.split_off(self.heard);
         let answer = said.iter().find(|(_, output)| output.ticket == ticket);
         let answer = answer.map(|(_, output)| output.reply.clone());
-        self.world.said.extend(said);
-        self.heard = self.world.said.len();
+        self.host.said.extend(said);
+        self.heard = self.host.said.len();
         Ok(answer)
     }
 
     fn group(&self) -> Option<&ConsumerGroup> {
-        self.world.machine.stored().group(&GROUP.into())?.consumer.as_deref()
+        self.host.machine.stored().group(&GROUP.into())?.consumer.as_deref()
     }
 
     /// Checks that no partition is read by two members.
@@ -516,7 +516,7 @@ fn the_generated_plans_cover_every_error() {
         let mut run = Run::begin();
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
         run.play(&plan).expect("the laws hold");
-        for (_, output) in &run.world.said {
+        for (_, output) in &run.host.said {
             match &output.reply {
                 Reply::ConsumerHeartbeat(Err(refused)) => drop(seen.insert(refused.code.name())),
                 Reply::ConsumerHeartbeat(Ok(reply)) if reply.stale_pattern.is_some() => {
@@ -584,11 +584,11 @@ proptest! {
     fn a_compacted_log_restores_the_same_state(plan in moves()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
-        let log = &run.world.log;
+        let log = &run.host.log;
         let last: BTreeMap<_, _> = log.iter().enumerate().map(|(at, record)| (record.encode().key, at)).collect();
         let kept: BTreeSet<_> = last.into_values().collect();
         let compacted: Vec<_> = kept.into_iter().map(|at| log[at].clone()).collect();
         let rebuilt = replayed(&Groups, &compacted);
-        prop_assert_eq!(rebuilt.stored(), run.world.machine.stored());
+        prop_assert_eq!(rebuilt.stored(), run.host.machine.stored());
     }
 }

@@ -13,14 +13,14 @@ use sapwood_engine::metadata::backup::Backup;
 use sapwood_engine::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, framing};
 use uuid::Uuid;
 
-use super::{Step, Subject, World, hold, played};
+use super::{Step, Subject, TestHost, hold, played};
 
 /// The controller with short sessions, starting with an empty cluster.
 struct Controllers;
 
 impl Subject for Controllers {
     type Machine = Controller;
-    type Hard = Image;
+    type HardState = Image;
 
     fn fresh(&self) -> Controller {
         let options = Options {
@@ -154,25 +154,25 @@ proptest! {
 
     #[test]
     fn every_request_leaves_a_valid_image(steps in steps()) {
-        let mut world = World::new(&Controllers);
+        let mut host = TestHost::new(&Controllers);
         for step in &steps {
-            prop_assert_eq!(world.step(step), Ok(()));
-            prop_assert_eq!(world.machine.image().check(), Ok(()));
+            prop_assert_eq!(host.step(step), Ok(()));
+            prop_assert_eq!(host.machine.image().check(), Ok(()));
         }
     }
 
     #[test]
     fn encoded_logs_and_snapshots_restore_the_same_image(steps in steps()) {
-        let world = played(&Controllers, &steps).expect("the laws hold");
-        let image = world.machine.image();
+        let host = played(&Controllers, &steps).expect("the laws hold");
+        let image = host.machine.image();
         let mut bytes = Vec::new();
-        framing::encode(&world.log, MetadataVersion::FIRST, &mut bytes);
+        framing::encode(&host.log, MetadataVersion::FIRST, &mut bytes);
         let decoded = framing::decode(&bytes).expect("encoded records decode");
-        prop_assert_eq!(&decoded, &world.log);
+        prop_assert_eq!(&decoded, &host.log);
         let snapshot = image.to_records();
         let backup = Backup { records: snapshot.clone(), ..Backup::default() };
         prop_assert_eq!(backup.check(), Ok(()), "a restore must accept every image");
-        prop_assert!(snapshot.len() <= world.log.len());
+        prop_assert!(snapshot.len() <= host.log.len());
         prop_assert_eq!(&Image::default().apply(&snapshot), image);
     }
 }

@@ -17,7 +17,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, To
 use sapwood_engine::group::*;
 use sapwood_engine::machine::{BatchKind, Producer, Release, Ticket};
 
-use super::{Step, Subject, Violation, World, hold, played, replayed};
+use super::{Step, Subject, TestHost, Violation, hold, played, replayed};
 
 /// The coordinator, with limits low enough for a short run to reach them.
 struct Groups(GroupConfig);
@@ -39,7 +39,7 @@ impl Default for Groups {
 
 impl Subject for Groups {
     type Machine = Coordinator;
-    type Hard = Stored;
+    type HardState = Stored;
 
     fn fresh(&self) -> Coordinator {
         Coordinator::new(self.0.clone())
@@ -277,7 +277,7 @@ fn topics(variant: u8) -> Vec<FetchTopic> {
 
 /// Plays the plan, and returns the requests that the clients sent.
 fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
-    let mut world = World::new(subject);
+    let mut host = TestHost::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
@@ -285,14 +285,14 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     for of in plan {
         let step = clients.step(*of);
         senders.extend(step.input.ticket().map(|ticket| (ticket, of.client)));
-        world.step(&step)?;
+        host.step(&step)?;
         steps.push(step);
-        for (_, output) in &world.said[heard..] {
+        for (_, output) in &host.said[heard..] {
             if let Some(&client) = senders.get(&output.ticket) {
                 clients.on_reply(client, &output.reply);
             }
         }
-        heard = world.said.len();
+        heard = host.said.len();
     }
     Ok(steps)
 }
@@ -334,14 +334,14 @@ proptest! {
     fn every_request_is_answered_once_or_parked(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let mut open: BTreeSet<_> = steps.iter().filter_map(|step| step.input.ticket()).collect();
-        for (_, output) in &world.said {
+        for (_, output) in &host.said {
             prop_assert!(open.remove(&output.ticket), "{:?} was answered twice", output.ticket);
         }
-        let parked: BTreeSet<_> = world.machine.parked().collect();
+        let parked: BTreeSet<_> = host.machine.parked().collect();
         prop_assert_eq!(&open, &parked);
-        let abandoned: BTreeSet<_> = world.machine.abandon(ErrorCode::NotCoordinator).iter().map(|output| output.ticket).collect();
+        let abandoned: BTreeSet<_> = host.machine.abandon(ErrorCode::NotCoordinator).iter().map(|output| output.ticket).collect();
         prop_assert_eq!(open, abandoned);
     }
 
@@ -350,10 +350,10 @@ proptest! {
     fn every_parked_request_is_answered_eventually(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let mut world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        world.wait(Duration::from_secs(600)).map_err(TestCaseError::fail)?;
-        prop_assert_eq!(world.machine.parked().count(), 0);
-        let has_members = world.machine.stored().groups().any(|(_, group)| group.has_members());
+        let mut host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        host.wait(Duration::from_secs(600)).map_err(TestCaseError::fail)?;
+        prop_assert_eq!(host.machine.parked().count(), 0);
+        let has_members = host.machine.stored().groups().any(|(_, group)| group.has_members());
         prop_assert!(!has_members, "a silent member was not evicted");
     }
 
@@ -361,13 +361,13 @@ proptest! {
     fn a_compacted_log_restores_the_same_state(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        let rebuilt = replayed(&subject, &compacted(&world.log));
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let rebuilt = replayed(&subject, &compacted(&host.log));
         let groups = |machine: &Coordinator| {
             let groups = machine.stored().groups();
             groups.map(|(id, group)| (id.clone(), group.clone())).collect::<Vec<_>>()
         };
-        prop_assert_eq!(groups(&rebuilt), groups(&world.machine));
+        prop_assert_eq!(groups(&rebuilt), groups(&host.machine));
     }
 
     #[test]
@@ -386,7 +386,7 @@ proptest! {
     }
 
     /// Replies that depend on the log wait until it is committed. The broker may lose all
-    /// uncommitted records, so a reply that is sent at once must not promise that anything was
+    /// uncommitted records, so a reply that is sent at once must not claim that anything was
     /// stored.
     #[test]
     fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
@@ -420,8 +420,8 @@ fn the_generated_plans_cover_every_state_and_record_type() {
     for _ in 0..200 {
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
         let steps = run(&subject, &plan).expect("the laws hold");
-        let world = played(&subject, &steps).expect("the laws hold");
-        for (_, output) in &world.said {
+        let host = played(&subject, &steps).expect("the laws hold");
+        for (_, output) in &host.said {
             match &output.reply {
                 Reply::DescribeGroup(group) => drop(seen.insert(group.state.name())),
                 Reply::SyncGroup(reply) => drop(seen.insert(reply.error.name())),
@@ -429,7 +429,7 @@ fn the_generated_plans_cover_every_state_and_record_type() {
                 _ => {}
             }
         }
-        for record in &world.log {
+        for record in &host.log {
             seen.insert(match record {
                 Record::Offset { value: None, .. } => "forgotten",
                 Record::Offset { value: Some(_), .. } => "kept",

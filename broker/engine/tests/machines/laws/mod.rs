@@ -21,13 +21,13 @@ pub(crate) trait Subject {
     /// The machine.
     type Machine: Machine<Input: Clone, Output: Debug + PartialEq>;
     /// The hard state, which must survive a restart. It is compared, and printed if it differs.
-    type Hard: Debug + PartialEq;
+    type HardState: Debug + PartialEq;
 
     /// Creates a machine that has applied no records.
     fn fresh(&self) -> Self::Machine;
 
     /// Returns the machine's hard state.
-    fn hard(&self, machine: &Self::Machine) -> Self::Hard;
+    fn hard(&self, machine: &Self::Machine) -> Self::HardState;
 
     /// The input that reports the passing of time, if the machine has timers.
     fn tick(&self) -> Option<<Self::Machine as Machine>::Input>;
@@ -55,7 +55,7 @@ pub(crate) type Violation = String;
 pub(crate) type Outputs<M> = Vec<(Release, <M as Machine>::Output)>;
 
 /// A machine with a minimal host: a clock, a log, and a record of the outputs.
-pub(crate) struct World<'a, S: Subject> {
+pub(crate) struct TestHost<'a, S: Subject> {
     subject: &'a S,
     /// The machine.
     pub(crate) machine: S::Machine,
@@ -67,9 +67,9 @@ pub(crate) struct World<'a, S: Subject> {
     pub(crate) said: Outputs<S::Machine>,
 }
 
-impl<S: Subject> Debug for World<'_, S> {
+impl<S: Subject> Debug for TestHost<'_, S> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("World")
+        f.debug_struct("TestHost")
             .field("now", &self.now)
             .field("log", &self.log)
             .finish_non_exhaustive()
@@ -80,7 +80,7 @@ impl<S: Subject> Debug for World<'_, S> {
 /// never stop.
 const TICKS_MAX: usize = 10_000;
 
-impl<'a, S: Subject> World<'a, S> {
+impl<'a, S: Subject> TestHost<'a, S> {
     /// Creates a new machine at the start time.
     pub(crate) fn new(subject: &'a S) -> Self {
         let now = Now { instant: Instant::default(), wall: START };
@@ -160,10 +160,10 @@ pub(crate) fn replayed<S: Subject>(
 pub(crate) fn played<'a, S: Subject>(
     subject: &'a S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<World<'a, S>, Violation> {
-    let mut world = World::new(subject);
-    steps.iter().try_for_each(|step| world.step(step))?;
-    Ok(world)
+) -> Result<TestHost<'a, S>, Violation> {
+    let mut host = TestHost::new(subject);
+    steps.iter().try_for_each(|step| host.step(step))?;
+    Ok(host)
 }
 
 /// Checks all four laws for one run.
@@ -183,13 +183,13 @@ pub(crate) fn replay<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    let world = played(subject, steps)?;
-    same_hard_state(&world)
+    let host = played(subject, steps)?;
+    same_hard_state(&host)
 }
 
-fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Violation> {
-    let live = world.subject.hard(&world.machine);
-    let rebuilt = world.subject.hard(&replayed(world.subject, &world.log));
+fn same_hard_state<S: Subject>(host: &TestHost<'_, S>) -> Result<(), Violation> {
+    let live = host.subject.hard(&host.machine);
+    let rebuilt = host.subject.hard(&replayed(host.subject, &host.log));
     if live == rebuilt {
         Ok(())
     } else {
@@ -236,10 +236,10 @@ pub(crate) fn forgetting<S: Subject>(
 ) -> Result<(), Violation> {
     for cut in [steps.len() / 3, steps.len() / 2, steps.len() * 4 / 5] {
         let (before, after) = steps.split_at(cut);
-        let mut world = played(subject, before)?;
-        world.forget()?;
-        after.iter().try_for_each(|step| world.step(step))?;
-        same_hard_state(&world)?;
+        let mut host = played(subject, before)?;
+        host.forget()?;
+        after.iter().try_for_each(|step| host.step(step))?;
+        same_hard_state(&host)?;
     }
     Ok(())
 }

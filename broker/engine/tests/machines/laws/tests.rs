@@ -69,7 +69,7 @@ struct Counting(Flaw);
 
 impl Subject for Counting {
     type Machine = Counter;
-    type Hard = u64;
+    type HardState = u64;
 
     fn fresh(&self) -> Counter {
         Counter { flaw: self.0, ..Counter::default() }
@@ -89,14 +89,14 @@ impl Subject for Counting {
     }
 }
 
-fn verdict(flaw: Flaw) -> Result<(), Violation> {
+fn check_laws(flaw: Flaw) -> Result<(), Violation> {
     let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
     hold(&Counting(flaw), &steps)
 }
 
 #[test]
 fn a_correct_machine_passes() {
-    assert_eq!(verdict(Flaw::None), Ok(()));
+    assert_eq!(check_laws(Flaw::None), Ok(()));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn each_flaw_is_detected() {
         (Flaw::NeedsSoft, "soft state is lost"),
         (Flaw::Restless, "forever"),
     ] {
-        let error = verdict(flaw).expect_err(word);
+        let error = check_laws(flaw).expect_err(word);
         assert!(error.contains(word), "{error}");
     }
 }

@@ -15,7 +15,7 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicP
 use sapwood_engine::machine::{Machine, Release, Ticket};
 use sapwood_engine::txn::*;
 
-use super::{START, Step, Subject, Violation, World, hold, played, replayed};
+use super::{START, Step, Subject, TestHost, Violation, hold, played, replayed};
 
 /// The coordinator, with limits low enough for a short run to reach them. One of the producer ids
 /// has few epochs left.
@@ -34,7 +34,7 @@ impl Default for Transactions {
 
 impl Subject for Transactions {
     type Machine = Coordinator;
-    type Hard = BTreeMap<TransactionalId, Box<Transaction>>;
+    type HardState = BTreeMap<TransactionalId, Box<Transaction>>;
 
     fn fresh(&self) -> Coordinator {
         let mut coordinator = Coordinator::new(self.0.clone());
@@ -44,7 +44,7 @@ impl Subject for Transactions {
         coordinator
     }
 
-    fn hard(&self, machine: &Coordinator) -> Self::Hard {
+    fn hard(&self, machine: &Coordinator) -> Self::HardState {
         machine.stored().clone()
     }
 
@@ -138,7 +138,7 @@ impl Clients {
 
 /// Plays the plan, and returns the inputs of the machine.
 fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
-    let mut world = World::new(subject);
+    let mut host = TestHost::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
@@ -148,9 +148,9 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
         if let Input::Request(ticket, _) = &step.input {
             senders.insert(*ticket, of.client);
         }
-        world.step(&step)?;
+        host.step(&step)?;
         steps.push(step);
-        for (_, output) in &world.said[heard..] {
+        for (_, output) in &host.said[heard..] {
             match output {
                 Output::Reply(
                     ticket,
@@ -162,7 +162,7 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
                 Output::Reply(..) => {}
             }
         }
-        heard = world.said.len();
+        heard = host.said.len();
     }
     Ok(steps)
 }
@@ -190,14 +190,14 @@ proptest! {
     fn every_request_is_answered_once_in_time(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let mut world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        world.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
+        let mut host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        host.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
         let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, _) => Some(*ticket),
             Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let mut open: BTreeSet<_> = requests.collect();
-        for (release, output) in &world.said {
+        for (release, output) in &host.said {
             let Output::Reply(ticket, reply) = output else { continue };
             prop_assert!(open.remove(ticket), "{ticket:?} was answered twice");
             let is_refusal = matches!(
@@ -207,7 +207,7 @@ proptest! {
             prop_assert!(*release == Release::Committed || is_refusal, "{output:?} was sent before the commit");
         }
         prop_assert!(open.is_empty(), "not answered: {open:?}");
-        prop_assert_eq!(world.machine.parked().count(), 0);
+        prop_assert_eq!(host.machine.parked().count(), 0);
     }
 
     /// A new producer fences all earlier ones, and the outcome of a transaction is decided once.
@@ -215,10 +215,10 @@ proptest! {
     fn new_producers_fence_old_ones_and_outcomes_are_final(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let mut last = BTreeMap::new();
         let mut before = BTreeMap::new();
-        for Record { id, value } in &world.log {
+        for Record { id, value } in &host.log {
             let Some(value) = value else {
                 before.remove(id);
                 continue;
@@ -237,7 +237,7 @@ proptest! {
             };
             prop_assert!(is_legal, "{id} goes from {earlier:?} to {:?}", value.state);
         }
-        for (_, output) in &world.said {
+        for (_, output) in &host.said {
             let Output::Reply(_, reply) = output else { continue };
             if let Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer)) = reply {
                 prop_assert!(producer.epoch.get() < i16::MAX, "{producer:?} cannot be fenced");
@@ -251,14 +251,14 @@ proptest! {
     fn no_two_clients_get_the_same_producer_id_and_epoch(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let sent = plan.iter().zip(&steps).filter_map(|(of, step)| match &step.input {
             Input::Request(ticket, _) => Some((*ticket, of.client)),
             Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let senders: BTreeMap<Ticket, u8> = sent.collect();
         let mut owners = BTreeMap::new();
-        for (_, output) in &world.said {
+        for (_, output) in &host.said {
             if let Output::Reply(ticket, Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer))) = output {
                 let client = senders[ticket];
                 let epoch = (producer.id, producer.epoch);
@@ -272,13 +272,13 @@ proptest! {
     fn a_transaction_completes_only_when_its_own_markers_are_written(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let mut world = World::new(&subject);
+        let mut host = TestHost::new(&subject);
         for Step { wait, input } in steps {
-            world.wait(wait).map_err(TestCaseError::fail)?;
-            let before = world.machine.stored().clone();
-            let decided = last_decisions(&world.said);
-            world.step(&Step { wait: Duration::ZERO, input: input.clone() }).map_err(TestCaseError::fail)?;
-            for (id, now) in world.machine.stored() {
+            host.wait(wait).map_err(TestCaseError::fail)?;
+            let before = host.machine.stored().clone();
+            let decided = last_decisions(&host.said);
+            host.step(&Step { wait: Duration::ZERO, input: input.clone() }).map_err(TestCaseError::fail)?;
+            for (id, now) in host.machine.stored() {
                 let was = before.get(id).map(|before| before.state);
                 if matches!((was, now.state), (Some(State::Preparing(_)), State::Complete(_))) {
                     prop_assert_eq!(&input, &Input::Written(id.clone(), decided[id]));
@@ -292,19 +292,19 @@ proptest! {
     fn a_transaction_has_the_outcome_that_its_producer_was_told(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, Request::EndTransaction(request)) => Some((*ticket, request)),
             _ => None,
         });
         let requests: BTreeMap<Ticket, &EndTransaction> = requests.collect();
-        for (_, output) in &world.said {
+        for (_, output) in &host.said {
             let Output::Reply(ticket, Reply::EndTransaction(Ok(_))) = output else { continue };
             let EndTransaction { id, producer, outcome, next: Some(_) } = requests[ticket] else { continue };
             let of_his = |record: &&Record| {
                 record.id == *id && record.value.as_ref().is_some_and(|value| value.ended_by == Some(*producer))
             };
-            let ends: BTreeSet<_> = world.log.iter().filter(of_his).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
+            let ends: BTreeSet<_> = host.log.iter().filter(of_his).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
             let expected = [State::Preparing(*outcome).name(), State::Complete(*outcome).name()];
             prop_assert!(!ends.is_empty() && ends.iter().all(|state| expected.contains(state)), "{producer:?} was told {outcome:?}: {ends:?}");
         }
@@ -314,12 +314,12 @@ proptest! {
     fn a_compacted_log_restores_the_same_state(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let world = played(&subject, &steps).map_err(TestCaseError::fail)?;
-        let keyed = world.log.iter().map(|record| (record.encode().key, record.clone()));
+        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let keyed = host.log.iter().map(|record| (record.encode().key, record.clone()));
         let last: BTreeMap<_, _> = keyed.collect();
         let compacted: Vec<_> = last.into_values().collect();
         let rebuilt = replayed(&subject, &compacted);
-        prop_assert_eq!(rebuilt.stored(), world.machine.stored());
+        prop_assert_eq!(rebuilt.stored(), host.machine.stored());
     }
 }
 
@@ -334,11 +334,11 @@ fn the_generated_plans_cover_every_state_and_error() {
     for _ in 0..300 {
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
         let steps = run(&subject, &plan).expect("the laws hold");
-        let world = played(&subject, &steps).expect("the laws hold");
-        for record in &world.log {
+        let host = played(&subject, &steps).expect("the laws hold");
+        for record in &host.log {
             seen.insert(record.value.as_ref().map_or("forgotten", |value| value.state.name()));
         }
-        for (_, output) in &world.said {
+        for (_, output) in &host.said {
             let Output::Reply(_, reply) = output else { continue };
             let error = match reply {
                 Reply::InitProducer(Err(error))

@@ -37,11 +37,11 @@ use sapwood_engine::group::*;
 use sapwood_engine::machine::{Effects, Instant, Machine, Now, Producer, Release, Ticket};
 use sapwood_engine::metadata::Image;
 
-use self::shown::{shown_record, shown_reply};
+use self::formatting::{format_record, format_reply};
 use super::{Command, Player};
 
 mod consumer;
-mod shown;
+mod formatting;
 
 /// A coordinator, and the clients in a script.
 struct Scenario {
@@ -104,7 +104,7 @@ impl Scenario {
         let (records, outputs) = out.into_parts();
         for record in records {
             self.coordinator.apply(&record);
-            self.tell(&format!("log: {}", shown_record(&record)));
+            self.tell(&format!("log: {}", format_record(&record)));
             self.log.push(record);
         }
         for (release, output) in outputs {
@@ -122,7 +122,7 @@ impl Scenario {
             self.has_heard(&who, reply);
         }
         let mark = if release == Release::Now { "" } else { " ✓" };
-        self.tell(&format!("{who}: {}{mark}", shown_reply(&output.reply)));
+        self.tell(&format!("{who}: {}{mark}", format_reply(&output.reply)));
         Ok(())
     }
 
@@ -166,7 +166,7 @@ impl Scenario {
         let old = std::mem::replace(&mut self.coordinator, fresh);
         for output in old.abandon(ErrorCode::NotCoordinator) {
             let who = self.pending.remove(&output.ticket).unwrap_or_default();
-            self.tell(&format!("{who}: {}", shown_reply(&output.reply)));
+            self.tell(&format!("{who}: {}", format_reply(&output.reply)));
         }
         for record in &self.log {
             self.coordinator.apply(record);
@@ -501,7 +501,7 @@ stories! {
     a_deleted_topic_reaches_only_its_groups
     administrators_remove_static_members
     assignments_have_limits
-    assignor_that_nobody_chose
+    assignor_that_no_member_chose
     classic_member_does_not_join_again
     commits_are_fenced
     commits_have_limits
@@ -510,7 +510,7 @@ stories! {
     consumers_commit_in_transactions_kip_447
     consumers_commit_what_they_read_kip_1251
     consumers_offsets_expire_after_the_last_has_gone
-    consumers_wait_for_a_lost_answer
+    consumers_wait_for_a_lost_response
     each_newcomer_extends_the_first_wait
     first_join_waits_for_others
     group_size_is_limited
@@ -519,20 +519,20 @@ stories! {
     groups_become_classic_again
     groups_without_members_become_classic
     heartbeats_and_generations
-    large_sweeps_are_cut
+    large_sweeps_are_split
     leader_is_replaced
     member_id_is_required_kip_394
     members_join_again
     members_leave
     new_member_times_out_kafka_9752
-    nobody_syncs_kafka_12890
+    no_member_syncs_kafka_12890
     offsets_are_deleted_kip_496
     offsets_expire_kip_211
     offsets_expire_no_earlier_after_a_restart_kafka_8069
     offsets_in_transactions_kip_447
     offsets_with_a_retention_of_their_own
     offsets_without_members
-    parked_members_are_excused_kafka_8896
+    parked_members_do_not_expire_kafka_8896
     protocols_are_agreed_on
     rebalance_timeout
     restart_before_the_assignment
@@ -540,13 +540,13 @@ stories! {
     restart_while_joins_are_parked
     session_timeout
     session_timeout_limits
-    static_consumer_leaves_while_it_lets_go
+    static_consumer_leaves_while_it_revokes
     static_leader_bounces_kip_814
     static_member_bounces
     static_member_id_survives_a_restart_kafka_10284
     static_member_is_back_while_syncs_wait_kafka_9801
     static_member_is_fenced
-    static_member_with_no_patience
+    static_member_with_a_zero_rebalance_timeout
     static_names_in_groups_of_both_protocols
     sweep_in_the_same_tick_as_the_last_session
     topics_are_deleted

@@ -50,7 +50,7 @@ fn hostile_input_only_costs_its_sender() {
 }
 
 #[test]
-fn the_watches_of_an_address_stay_within_its_account() {
+fn the_watches_of_an_address_stay_within_its_memory_pool() {
     let limited = Sapwood::start_with(|it| enable(it.set("client.memory.max.bytes", "16777216")));
     let broker = limited.expect("a broker");
     let exists = |index: i32| {
@@ -69,7 +69,7 @@ fn the_watches_of_an_address_stay_within_its_account() {
 }
 
 #[tokio::test]
-async fn an_address_that_has_used_its_connections_leaves_room_for_others() {
+async fn an_address_that_has_used_its_connections_leaves_capacity_for_others() {
     let limited = Sapwood::start_with(|it| enable(it.set("zookeeper.max.connections.per.ip", "1")));
     let broker = limited.expect("a broker");
     let _first = ZkClient::to(&broker);

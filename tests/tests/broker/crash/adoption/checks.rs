@@ -87,10 +87,10 @@ fn all_blockers_are_listed_at_once_and_a_real_run_changes_nothing() {
     assert!(contents(&data) == before, "a refused run has changed the directory");
 }
 
-/// Regression: the checks read only the first batch of a segment, and recovery cut off a later
+/// Regression: the checks read only the first batch of a segment, and recovery truncated a later
 /// message as damage.
 #[test]
-fn an_old_message_in_the_middle_of_a_segment_is_not_cut_off() {
+fn an_old_message_in_the_middle_of_a_segment_is_not_truncated() {
     let mut broker = Sapwood::start().expect("a broker");
     let address = broker.address().to_string();
     run_sapwood(&address, "topic create numbers --partitions 3").expect("a topic");

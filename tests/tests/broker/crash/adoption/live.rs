@@ -113,7 +113,11 @@ pub(super) fn run_round(round: usize, nodes: &[Properties], release: &str) {
 }
 
 /// Follows the steps of `docs/migrating/going-back.md`, and returns the processes of Kafka.
-pub(super) fn go_back(kafka: &KafkaRelease, nodes: &[Properties], release: &str) -> Vec<Child> {
+pub(super) fn return_to_kafka(
+    kafka: &KafkaRelease,
+    nodes: &[Properties],
+    release: &str,
+) -> Vec<Child> {
     let snapshot_name = |node: &Properties| {
         let output = server("release", node, &["--kafka", release]);
         assert_eq!(output.code, Some(0), "{}{}", output.out, output.err);
@@ -165,7 +169,7 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
         for node in &mut started {
             node.stop().expect("a clean shutdown");
         }
-        let _killed_when_dropped = go_back(&kafka, &nodes, later);
+        let _killed_when_dropped = return_to_kafka(&kafka, &nodes, later);
         run_round(round + 1, &nodes, release);
     }
 }

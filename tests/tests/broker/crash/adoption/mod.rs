@@ -2,11 +2,11 @@
 //! run Kafka itself.
 
 mod checks;
-mod going_back;
 mod kills;
 mod live;
 mod queues;
 mod records;
+mod release;
 
 use super::apache_kafka::copy;
 use super::restart::{contents, refused};
@@ -108,7 +108,7 @@ fn files(dir: &Path) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn three_adopted_nodes_keep_records_offsets_passwords_and_rights() {
+fn three_adopted_nodes_keep_records_offsets_passwords_and_permissions() {
     let dir = TempDir::new().expect("a directory");
     let nodes = three_nodes(&dir);
     for node in nodes.iter() {

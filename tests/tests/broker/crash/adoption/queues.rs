@@ -16,7 +16,7 @@ use sapwood_tests::process::{Properties, Sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 use tempfile::TempDir;
 
-use super::live::go_back;
+use super::live::return_to_kafka;
 use super::{LIMIT, adopt, fixture_path, node_with, server};
 use crate::moving_groups::{
     COUNTER, Counter, EARLIEST, WORKERS, Worker, prepare, set, setting, write,
@@ -143,7 +143,7 @@ async fn kafka_continues_both_types_of_groups_and_hands_them_back() {
     for release in ["4.4.0", "4.3.1"] {
         broker.stop().expect("a clean shutdown");
         let kafka = KafkaRelease::install(release).expect("Kafka's jars");
-        let mut running = go_back(&kafka, slice::from_ref(&node), release);
+        let mut running = return_to_kafka(&kafka, slice::from_ref(&node), release);
         take_turn().await;
         running[0].stop(LIMIT).expect("Kafka stops");
         adopt(&node, &[]);
@@ -167,7 +167,7 @@ async fn kafka_3_loads_the_offsets_once_such_groups_are_deleted() {
     }
     broker.stop().expect("a clean shutdown");
     let kafka = KafkaRelease::install(release).expect("Kafka's jars");
-    let running = go_back(&kafka, slice::from_ref(broker.properties()), release);
+    let running = return_to_kafka(&kafka, slice::from_ref(broker.properties()), release);
     for group in [WORKERS, COUNTER] {
         let found = TestClient::to(broker.address()).admin().committed_offsets(group).await;
         let found = found.map(|all| all.into_values().flatten().map(|it| it.offset).collect());

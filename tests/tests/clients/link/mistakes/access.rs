@@ -2,7 +2,7 @@
 
 use sapwood_tests::process::Properties;
 
-use super::{Pair, Side};
+use super::{ClusterCli, Pair};
 
 /// Returns the client settings of a user, each after `flag`.
 fn login(flag: &str, user: &str) -> String {
@@ -60,7 +60,7 @@ fn a_revocation_at_the_source_applies_to_the_copy() {
     pair.here.run(&create);
     pair.here.awaits("topic list", "payments");
     pair.here.awaits("acl list", "alice");
-    let alice = Side(pair.broker.properties().scram_address().into());
+    let alice = ClusterCli(pair.broker.properties().scram_address().into());
     let read = format!("topic consume orders -o start -e -q {}", login("-X", "alice"));
     alice.run(&read);
     pair.source.run("acl delete --user alice -y");
@@ -73,7 +73,7 @@ fn a_revocation_at_the_source_applies_to_the_copy() {
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
-fn a_link_of_one_topic_brings_no_rights_for_others() {
+fn a_link_of_one_topic_brings_no_permissions_for_others() {
     let (pair, create) = secured(Properties::enable_scram_and_acls);
     pair.here.run(&format!("{create} --topic orders"));
     pair.here.awaits("topic list", "orders");

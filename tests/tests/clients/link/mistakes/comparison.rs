@@ -6,7 +6,7 @@ use sapwood_tests::process::{Properties, wait};
 use sapwood_tests::test_client::TestClient;
 
 use super::super::migration::LIMIT;
-use super::{Pair, Side};
+use super::{ClusterCli, Pair};
 
 const WRITER: &str = "producers have written to the source since the switch";
 const COMPACTED: &str = "topic create states -p 1 -c cleanup.policy=compact -c segment.ms=100 -c delete.retention.ms=100 \
@@ -62,7 +62,7 @@ fn compact_often(properties: &mut Properties) {
 }
 
 /// Overwrites one key until compaction has removed everything below `offset`, markers included.
-fn compact_beyond(side: &Side, offset: i64) -> bool {
+fn compact_beyond(side: &ClusterCli, offset: i64) -> bool {
     side.write("states --key filler", "filler");
     let first = side.run("topic consume states -o start -n 1 -q -f %o");
     first.parse::<i64>().expect("an offset") >= offset

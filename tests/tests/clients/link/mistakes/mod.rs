@@ -12,14 +12,14 @@ use sapwood_tests::process::{Properties, Sapwood, run_sapwood};
 use super::migration::{await_output, output};
 
 /// A cluster, as the command line reaches it.
-struct Side(String);
+struct ClusterCli(String);
 
 /// Kafka with the topic `orders`, and a broker without a link.
 struct Pair {
     kafka: ApacheKafka,
     broker: Sapwood,
-    source: Side,
-    here: Side,
+    source: ClusterCli,
+    here: ClusterCli,
 }
 
 impl Pair {
@@ -39,8 +39,8 @@ impl Pair {
         });
         let kafka = kafka.expect("Apache Kafka");
         let broker = Sapwood::start_with(ours).expect("a broker");
-        let source = Side(kafka.properties().address().to_string());
-        let here = Side::of(&broker);
+        let source = ClusterCli(kafka.properties().address().to_string());
+        let here = ClusterCli::of(&broker);
         source.run("topic create orders -p 1");
         Self { kafka, broker, source, here }
     }
@@ -52,7 +52,7 @@ impl Pair {
     }
 }
 
-impl Side {
+impl ClusterCli {
     fn of(broker: &Sapwood) -> Self {
         Self(broker.address().to_string())
     }

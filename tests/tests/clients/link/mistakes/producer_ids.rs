@@ -2,7 +2,7 @@
 
 use sapwood_tests::process::Sapwood;
 
-use super::{Pair, Side};
+use super::{ClusterCli, Pair};
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
@@ -13,7 +13,7 @@ fn the_producers_of_a_chain_of_clusters_are_not_taken_for_each_other() {
     pair.here.run("link finish kafka --force --yes");
     pair.here.write("orders", "b");
     let third = Sapwood::start().expect("a broker");
-    let last = Side::of(&third);
+    let last = ClusterCli::of(&third);
     last.link(&pair.here);
     last.awaits("topic consume orders -o start -e -q", "b");
     last.run("link finish kafka --force --yes");

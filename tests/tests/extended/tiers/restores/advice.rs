@@ -128,17 +128,17 @@ async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
 async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
     let shared = Folder::create();
     let owner = Tiered::with_local_retention(&shared);
-    let mut stranger = Tiered::beside(&shared);
-    stranger.log.create_with_history("-p 1");
-    let advice = stranger.log.await_advice("foreign backups");
+    let mut other_cluster = Tiered::beside(&shared);
+    other_cluster.log.create_with_history("-p 1");
+    let advice = other_cluster.log.await_advice("foreign backups");
     assert!(advice.contains("give each cluster its own remote.store.url"), "{advice}");
 
-    stranger.await_backup();
-    stranger.broker.stop().expect("the broker stops");
+    other_cluster.await_backup();
+    other_cluster.broker.stop().expect("the broker stops");
     let own = Folder::create();
-    let restarted = stranger.broker.restart_with(|properties| own.configure(properties));
+    let restarted = other_cluster.broker.restart_with(|properties| own.configure(properties));
     restarted.expect("the broker restarts");
-    let advice = stranger.log.await_advice("object store of broker 1");
+    let advice = other_cluster.log.await_advice("object store of broker 1");
     assert!(advice.contains("copy all objects of the old one"), "{advice}");
     for key in shared.keys() {
         let copy = own.root().join(&key);
@@ -147,13 +147,13 @@ async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
         drop(fs::copy(shared.root().join(&key), copy));
     }
 
-    for tiered in [&stranger, &owner] {
+    for tiered in [&other_cluster, &owner] {
         tiered.log.await_no_advice("object store of broker 1");
         tiered.log.await_advice("foreign backups");
         tiered.log.run("cluster backups discard -y");
         tiered.log.await_no_advice("foreign backups");
         tiered.await_collections();
     }
-    stranger.log.assert_has(0..HISTORY).await;
+    other_cluster.log.assert_has(0..HISTORY).await;
     owner.log.assert_has(0..END).await;
 }

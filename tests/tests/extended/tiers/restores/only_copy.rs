@@ -20,7 +20,7 @@ use super::{assert_unchanged, files};
 use crate::tiers::{END, HISTORY, LIMIT, Tiered};
 
 /// Starts a node, which must exit by itself.
-fn start_in_vain(node: &Properties) -> CmdOutput {
+fn start_expecting_failure(node: &Properties) -> CmdOutput {
     let file = node.write().expect("the configuration").display().to_string();
     CmdOutput::by_sapwood(&["server", "start", "--config", &file]).expect("sapwood runs")
 }
@@ -37,7 +37,7 @@ async fn a_broker_that_has_lost_its_volume_exits_and_names_the_restore() {
 
     // A supervisor starts it again and again.
     for _ in 0..2 {
-        let refusal = start_in_vain(&node);
+        let refusal = start_expecting_failure(&node);
         assert!(
             refusal.code != Some(0) && refusal.err.contains("`sapwood server restore`"),
             "{refusal:?}"
@@ -57,7 +57,7 @@ fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_remote_segments() {
     let dir = TempDir::new().expect("a directory");
     let mut node = Properties::alone(dir.path());
     folder.configure(&mut node);
-    let refusal = start_in_vain(&node);
+    let refusal = start_expecting_failure(&node);
     assert!(
         refusal.code != Some(0) && refusal.err.contains("records without a backup"),
         "{refusal:?}"
@@ -71,7 +71,7 @@ fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
     let new =
         NewCluster::of(1, |_, properties| folder.configure(properties)).expect("the settings");
     for _ in 0..2 {
-        let refusal = start_in_vain(&new.nodes[0]);
+        let refusal = start_expecting_failure(&new.nodes[0]);
         assert!(
             refusal.code != Some(0) && refusal.err.contains("does not create a new cluster"),
             "{refusal:?}"
@@ -84,19 +84,19 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
     let folder = Folder::create();
     Tiered::with_local_retention(&folder).lose();
     let remote_segments = folder.remote_segments();
-    let stranger = Tiered::beside(&folder);
-    let advice = stranger.log.await_advice("foreign backups");
+    let other_cluster = Tiered::beside(&folder);
+    let advice = other_cluster.log.await_advice("foreign backups");
     assert!(advice.contains("sapwood server restore") && !advice.contains("claim"), "{advice}");
 
-    let refusal = run_sapwood(&stranger.bootstrap(), "cluster backups claim -y")
+    let refusal = run_sapwood(&other_cluster.bootstrap(), "cluster backups claim -y")
         .expect_err("it was not restored");
     assert!(format!("{refusal:?}").contains("was not restored from"), "{refusal:?}");
-    let loss = stranger.log.run("cluster backups discard --dry-run");
+    let loss = other_cluster.log.run("cluster backups discard --dry-run");
     // The incremental segments of the kept backups count too. Their size depends on how far the
     // uploads were behind.
     let mut incremental_segments = BTreeSet::new();
     for name in folder.backups().iter().filter(|name| name.kind != BackupKind::Empty) {
-        // The stranger's own backups have no incremental segments, and may expire meanwhile.
+        // The other cluster's own backups have no incremental segments, and may expire meanwhile.
         let Ok(content) = fs::read(folder.root().join(name.key())) else { continue };
         incremental_segments
             .extend(Backup::decode(&content).expect("a backup").incremental_segments);
@@ -107,7 +107,7 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
         .chain(incremental_segments.iter().map(|incremental_segment| incremental_segment.bytes))
         .sum();
     assert!(loss.contains(&format!("\n{} of \"logs\"", size(bytes))), "{loss}");
-    stranger.await_collections();
+    other_cluster.await_collections();
     assert_eq!(folder.remote_segments(), remote_segments);
 }
 

@@ -106,13 +106,13 @@ pub(super) fn share(text: &str) -> Bytes {
 }
 
 /// The partitions of an assignment, or `None` if it is a string.
-pub(super) fn shown_share(share: &Bytes) -> Option<String> {
+pub(super) fn format_share(share: &Bytes) -> Option<String> {
     let share = share.starts_with(&[0]).then(|| Assignment::decode(share).ok()).flatten()?;
     let names: Vec<_> = share.partitions.iter().map(ToString::to_string).collect();
     Some(names.join("+"))
 }
 
-pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) -> String {
+pub(super) fn format_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) -> String {
     match reply {
         Err(refused) => format!("heartbeat {}", refused.code.name()),
         Ok(ConsumerHeartbeatReply { epoch, assigned, stale_pattern, .. }) => {
@@ -126,7 +126,7 @@ pub(super) fn shown_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>) 
     }
 }
 
-pub(super) fn shown_entry(entry: &ConsumerEntry) -> String {
+pub(super) fn format_entry(entry: &ConsumerEntry) -> String {
     let or_gone = |what: &str, value: Option<String>| match value {
         Some(value) => format!("{what} {value}"),
         None => format!("{what} is gone"),
@@ -137,13 +137,13 @@ pub(super) fn shown_entry(entry: &ConsumerEntry) -> String {
             or_gone("targets of", value.map(|value| value.to_string()))
         }
         ConsumerEntry::Member(id, value) => {
-            or_gone(&format!("member {id}"), value.as_ref().map(shown_member))
+            or_gone(&format!("member {id}"), value.as_ref().map(format_member))
         }
         ConsumerEntry::Target(id, value) => {
             or_gone(&format!("target of {id}"), value.as_ref().map(shown))
         }
         ConsumerEntry::Current(id, value) => {
-            or_gone(&format!("{id}"), value.as_ref().map(shown_current))
+            or_gone(&format!("{id}"), value.as_ref().map(format_current))
         }
         ConsumerEntry::Pattern(pattern, value) => {
             let names = |topics: &BTreeSet<TopicName>| {
@@ -154,7 +154,7 @@ pub(super) fn shown_entry(entry: &ConsumerEntry) -> String {
     }
 }
 
-fn shown_member(member: &Subscription) -> String {
+fn format_member(member: &Subscription) -> String {
     let topics = member.topics.iter().map(TopicName::as_str).chain(member.pattern.as_deref());
     let instance = member.instance_id.as_ref().map(|name| format!("[{name}] "));
     let kind = if member.classic.is_some() { " (classic)" } else { "" };
@@ -162,7 +162,7 @@ fn shown_member(member: &Subscription) -> String {
     format!("{}wants {topics}{kind}", instance.unwrap_or_default())
 }
 
-fn shown_current(current: &Current) -> String {
+fn format_current(current: &Current) -> String {
     let gives = match current.state {
         MemberState::Stable => String::new(),
         MemberState::Revoking => format!(", lets go of {}", shown(&current.revoking)),

@@ -1,4 +1,4 @@
-//! A bystander: another client, which requests metadata continuously.
+//! A latency probe: a second client, which requests metadata continuously.
 //!
 //! Its delay is the part of a wait during which the broker had a processor. The rest of the wait
 //! depends on the machine's other work.
@@ -17,13 +17,13 @@ use sapwood_tests::raw_client::{RawClient, frame};
 /// to keep their own cost negligible.
 const PAUSE: Duration = Duration::from_millis(10);
 
-pub(crate) struct Bystander {
-    seen: Arc<Seen>,
+pub(crate) struct LatencyProbe {
+    observations: Arc<Observations>,
     thread: Option<JoinHandle<()>>,
 }
 
 #[derive(Default)]
-struct Seen {
+struct Observations {
     ended: AtomicBool,
     waits: Mutex<Waits>,
 }
@@ -57,12 +57,12 @@ impl Wait {
     }
 }
 
-impl Bystander {
+impl LatencyProbe {
     pub(crate) fn start(address: SocketAddr, broker: u32) -> Self {
-        let seen = Arc::new(Seen::default());
+        let observations = Arc::new(Observations::default());
         let mut client = RawClient::connect(address);
         let question = frame(12, &MetadataRequest::default().with_topics(None));
-        let mine = Arc::clone(&seen);
+        let mine = Arc::clone(&observations);
         let probe = move || {
             while !mine.ended.load(Ordering::Relaxed) {
                 let pending = Wait::begin(broker);
@@ -77,27 +77,27 @@ impl Bystander {
         };
         #[expect(clippy::disallowed_methods, reason = "a separate client")]
         let thread = Some(std::thread::spawn(probe));
-        Self { seen, thread }
+        Self { observations, thread }
     }
 
     /// The longest delay of a response while `act` runs.
     pub(crate) fn wait_during(&self, act: impl FnOnce()) -> Duration {
-        self.seen.waits().longest = Duration::ZERO;
+        self.observations.waits().longest = Duration::ZERO;
         act();
-        let waits = self.seen.waits();
+        let waits = self.observations.waits();
         waits.longest.max(waits.pending.map_or(Duration::ZERO, Wait::delay))
     }
 }
 
-impl Seen {
+impl Observations {
     fn waits(&self) -> MutexGuard<'_, Waits> {
         self.waits.lock().expect("no thread panicked with the lock")
     }
 }
 
-impl Drop for Bystander {
+impl Drop for LatencyProbe {
     fn drop(&mut self) {
-        self.seen.ended.store(true, Ordering::Relaxed);
+        self.observations.ended.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
             let _its_own_panic_was_told = thread.join();
         }

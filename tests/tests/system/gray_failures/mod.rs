@@ -1,4 +1,4 @@
-//! Nodes that fail halfway. The rest of the cluster must serve while the fault lasts.
+//! Gray failures: nodes that fail partially. The rest of the cluster must keep serving.
 
 mod blocked_ports;
 mod failed_disk;

@@ -111,16 +111,16 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     let mut ada = queue.join("ada");
     ada.take(1);
     ada.decide(0..1, AcknowledgeType::Reject);
-    let letter = queue.dead_letters(1).await.remove(0);
+    let dead_letter = queue.dead_letters(1).await.remove(0);
     assert_eq!(
-        (letter.value, letter.headers.len()),
+        (dead_letter.value, dead_letter.headers.len()),
         (None, 8),
         "records are not copied by default"
     );
 }
 
-/// Regression: the size of a letter was counted uncompressed, and a letter that seemed too large
-/// lost its content.
+/// Regression: the size of a dead letter was counted uncompressed, and a dead letter that seemed
+/// too large lost its content.
 #[tokio::test]
 async fn a_record_that_its_topic_took_compressed_arrives_whole() {
     let queue = Queue::start(&[NAME, COPY]).await;
@@ -130,14 +130,14 @@ async fn a_record_that_its_topic_took_compressed_arrives_whole() {
         write_compressed(&queue, value, &[]);
     }
     let _ada = reject(&queue, 0..2);
-    for (letter, value) in queue.dead_letters(2).await.iter().zip(&values) {
-        assert_eq!((letter.key.as_deref(), letter.headers.len()), (Some(&b"key"[..]), 6));
-        assert!(letter.value.as_deref() == Some(value.as_slice()));
+    for (dead_letter, value) in queue.dead_letters(2).await.iter().zip(&values) {
+        assert_eq!((dead_letter.key.as_deref(), dead_letter.headers.len()), (Some(&b"key"[..]), 6));
+        assert!(dead_letter.value.as_deref() == Some(value.as_slice()));
     }
 }
 
 #[tokio::test]
-async fn a_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass() {
+async fn a_dead_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass() {
     let large = noise(5_000);
     let queue = start_narrow(&[&large, b"small"]).await;
     let _ada = reject(&queue, 0..2);
@@ -153,7 +153,7 @@ async fn a_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass()
 }
 
 #[tokio::test]
-async fn a_letter_obeys_the_compression_settings_of_its_topic() {
+async fn a_dead_letter_obeys_the_compression_settings_of_its_topic() {
     let queue = start_narrow(&[&[b'x'; 5_000]]).await;
     queue.run("topic alter dlq.jobs -c compression.type=uncompressed");
     let _ada = reject(&queue, 0..1);
@@ -167,7 +167,7 @@ async fn a_letter_obeys_the_compression_settings_of_its_topic() {
 }
 
 #[tokio::test]
-async fn a_letter_without_content_says_why() {
+async fn a_dead_letter_without_content_says_why() {
     let mut queue = start_narrow(&[&noise(5_000), &noise(6_000)]).await;
     write_compressed(&queue, b"job", &vec![Header::new("", Some("")); 10_001]);
     write_compressed(&queue, &vec![0; 65 << 20], &[]);
@@ -180,10 +180,12 @@ async fn a_letter_without_content_says_why() {
     queue.dead_letters(3).await;
     queue.set(&[DROP]).await.expect("it is valid");
     let letters = queue.dead_letters(4).await;
-    assert!(letters.iter().all(|letter| letter.key.is_none() && letter.value.is_none()));
-    let reasons = letters
-        .iter()
-        .map(|letter| (header(letter, "__dlq.errors.offset"), header(letter, MISSING)));
+    assert!(
+        letters.iter().all(|dead_letter| dead_letter.key.is_none() && dead_letter.value.is_none())
+    );
+    let reasons = letters.iter().map(|dead_letter| {
+        (header(dead_letter, "__dlq.errors.offset"), header(dead_letter, MISSING))
+    });
     assert_eq!(
         Vec::from_iter(reasons),
         [
@@ -198,9 +200,9 @@ async fn a_letter_without_content_says_why() {
     assert_eq!(queue.broker.child().output().matches("without their content").count(), 4);
 }
 
-/// Regression: the letters were dropped.
+/// Regression: the dead letters were dropped.
 #[tokio::test]
-async fn letters_wait_when_their_group_no_longer_names_a_topic() {
+async fn dead_letters_wait_when_their_group_no_longer_names_a_topic() {
     let queue = Queue::start(&[NAME, COPY]).await;
     queue.write(1);
     let _ada = reject(&queue, 0..1);

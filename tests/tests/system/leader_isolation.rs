@@ -1,4 +1,4 @@
-//! Cuts between the brokers in real network namespaces, while clients with default settings reach
+//! Network partitions between brokers in real namespaces, while clients with default settings reach
 //! all of them (docs/decisions/leases.md). The brokers have their default timeouts too.
 
 use std::collections::BTreeSet;
@@ -11,9 +11,9 @@ use sapwood_tests::process::{Properties, http, wait};
 
 /// `broker.session.timeout.ms`.
 const SESSION_MS: i64 = 9_000;
-/// The longest time for which a cut may stop a producer or a consumer.
+/// The longest time for which a network partition may stop a producer or a consumer.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
-const CUT_TIME: Duration = Duration::from_secs(25);
+const PARTITION_DURATION: Duration = Duration::from_secs(25);
 /// The size of a line. It needs more than one packet.
 const LINE_BYTES: usize = 2_000;
 const CONSOLE_PORT: u16 = 9644;
@@ -26,7 +26,7 @@ const CLIENTS: [(Role, &str); 4] = [
     (Role::Transact, "ledger"),
 ];
 
-/// The links that a cut affects. Broker 1 leads all partitions.
+/// The links that a network partition affects. Broker 1 leads all partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Extent {
     OneBroker,
@@ -109,8 +109,8 @@ fn lost_lines(lab: &Lab, role: Role, topic: &str, history: &History) -> Vec<Oper
     history.lost_and_doubled(&run(lab, &format!("topic consume {topic} -e"))).0
 }
 
-/// Cuts the network, calls `inspect` before it heals, and returns the promises that were broken.
-fn broken_promises(
+/// Partitions the network, calls `inspect` before it heals, and returns the violated guarantees.
+fn violated_guarantees(
     extent: Extent,
     filter: Filter,
     libraries: &[Library],
@@ -119,13 +119,13 @@ fn broken_promises(
     let (mut lab, clients) = start(extent.brokers(), libraries);
     lab.network.filter(&extent.flows(), filter).expect("the network is cut");
     let from_ms = wait::wall_ms();
-    wait::pause(CUT_TIME);
+    wait::pause(PARTITION_DURATION);
     inspect(&lab);
     let to_ms = wait::wall_ms();
     lab.network.heal().expect("the network heals");
     await_health(&lab);
 
-    let mut broken = Vec::new();
+    let mut violations = Vec::new();
     for (role, topic, client) in clients {
         let history = client.finish().unwrap_or_else(|why| panic!("{extent:?}, {filter:?}: {why}"));
         let pause = history.longest_pause(from_ms, to_ms);
@@ -143,19 +143,23 @@ fn broken_promises(
             role == Role::Transact && matches!(extent, Extent::OneLink | Extent::TwoOfFiveBrokers);
         let is_late = pause > PAUSE_MAX && !may_wait;
         if is_late || lost.iter().any(|line| line.ended_ms > may_lose_until) {
-            broken.push(report);
+            violations.push(report);
         }
     }
-    broken
+    violations
 }
 
 /// Previously, the leader shrank the ISR to itself and refused `acks=all` for the whole fault,
 /// while `cluster health` found nothing.
 #[test]
 fn a_wrong_mtu_is_bypassed() {
-    let broken =
-        broken_promises(Extent::OneBroker, Filter::LargePackets, &[Library::Librdkafka], |_| {});
-    assert_eq!(broken, [""; 0]);
+    let violations = violated_guarantees(
+        Extent::OneBroker,
+        Filter::LargePackets,
+        &[Library::Librdkafka],
+        |_| {},
+    );
+    assert_eq!(violations, [""; 0]);
 }
 
 /// Previously, both commands said that broker 1 was down, and advised to start it.
@@ -171,8 +175,9 @@ fn a_broker_that_is_cut_off_is_named_with_its_links_and_never_as_down() {
             }
         }
     };
-    let broken = broken_promises(Extent::OneBroker, Filter::Drop, &[Library::Librdkafka], inspect);
-    assert_eq!(broken, [""; 0]);
+    let violations =
+        violated_guarantees(Extent::OneBroker, Filter::Drop, &[Library::Librdkafka], inspect);
+    assert_eq!(violations, [""; 0]);
 }
 
 /// Previously, writes stopped for 33 to 42 seconds, and the console showed no cause.
@@ -186,8 +191,9 @@ fn a_broken_link_is_bypassed_and_shown_by_the_console() {
         assert!(directions.iter().any(|direction| page.contains(direction)), "{page}");
         assert!(!page.contains(" down"), "{page}");
     };
-    let broken = broken_promises(Extent::OneLink, Filter::Drop, &[Library::Librdkafka], inspect);
-    assert_eq!(broken, [""; 0]);
+    let violations =
+        violated_guarantees(Extent::OneLink, Filter::Drop, &[Library::Librdkafka], inspect);
+    assert_eq!(violations, [""; 0]);
 }
 
 /// Previously, the controller's answers to its heartbeats extended the lease of a leader that did
@@ -207,22 +213,22 @@ fn a_broker_behind_a_firewall_gives_up_its_lease() {
         assert!(health.out.contains("cannot reach broker 1"), "{health:?}");
         assert!(!health.out.contains("no active controller"), "{health:?}");
     };
-    let broken =
-        broken_promises(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);
-    assert_eq!(broken, [""; 0]);
+    let violations =
+        violated_guarantees(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);
+    assert_eq!(violations, [""; 0]);
 }
 
 fn check_each_filter(extent: Extent) {
-    let mut broken = Vec::new();
+    let mut violations = Vec::new();
     for filter in Filter::ALL {
-        broken.extend(broken_promises(
+        violations.extend(violated_guarantees(
             extent,
             filter,
             &[Library::Java, Library::Librdkafka],
             |_| {},
         ));
     }
-    assert_eq!(broken, [""; 0]);
+    assert_eq!(violations, [""; 0]);
 }
 
 #[test]
@@ -248,14 +254,14 @@ fn clients_resume_after_each_cut_of_one_link() {
 fn clients_resume_after_a_cut_in_one_direction() {
     for extent in [Extent::FromOneBroker, Extent::ToOneBroker] {
         let libraries = [Library::Java, Library::Librdkafka];
-        assert_eq!(broken_promises(extent, Filter::Drop, &libraries, |_| {}), [""; 0]);
+        assert_eq!(violated_guarantees(extent, Filter::Drop, &libraries, |_| {}), [""; 0]);
     }
 }
 
 /// Prints Kafka's figures for docs/decisions/leases.md. It has no `min.acks`.
 #[test]
 #[ignore = "soak tier"]
-fn kafka_is_measured_under_the_same_cuts() {
+fn kafka_is_measured_under_the_same_network_partitions() {
     let kafka = KafkaRelease::install("4.3.1").expect("Kafka's jars");
     let cuts = [
         (Extent::OneBroker, Filter::Drop),
@@ -280,7 +286,7 @@ fn kafka_is_measured_under_the_same_cuts() {
 
         lab.network.filter(&extent.flows(), filter).expect("the network is cut");
         let from_ms = wait::wall_ms();
-        wait::pause(CUT_TIME);
+        wait::pause(PARTITION_DURATION);
         let to_ms = wait::wall_ms();
         lab.network.heal().expect("the network heals");
         await_health(&lab);

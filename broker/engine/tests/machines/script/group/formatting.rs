@@ -10,18 +10,20 @@ use sapwood_engine::group::*;
 
 use super::{EPOCH_MS, consumer};
 
-pub(super) fn shown_record(record: &Record) -> String {
+pub(super) fn format_record(record: &Record) -> String {
     match record {
         Record::Offset { group, topic, partition, value: Some(value) } => {
-            format!("{group} {topic}-{partition} = {}", shown_position(value))
+            format!("{group} {topic}-{partition} = {}", format_position(value))
         }
         Record::Offset { group, topic, partition, value: None } => {
             format!("{group} {topic}-{partition} is forgotten")
         }
-        Record::Group { group, value: Some(value) } => format!("{group} {}", shown_metadata(value)),
+        Record::Group { group, value: Some(value) } => {
+            format!("{group} {}", format_metadata(value))
+        }
         Record::Group { group, value: None } => format!("{group} is gone"),
         Record::Share(..) | Record::Streams(..) => format!("{record:?}"),
-        Record::Consumer { group, entry } => format!("{group} {}", consumer::shown_entry(entry)),
+        Record::Consumer { group, entry } => format!("{group} {}", consumer::format_entry(entry)),
         Record::Staged { group, topic, partition, value, .. } => {
             format!("{group} will be at {topic}-{partition} {}", value.offset)
         }
@@ -29,7 +31,7 @@ pub(super) fn shown_record(record: &Record) -> String {
     }
 }
 
-fn shown_position(value: &CommittedOffset) -> String {
+fn format_position(value: &CommittedOffset) -> String {
     let expires = match value.expires {
         TimestampMs::NONE => String::new(),
         at => format!(
@@ -42,11 +44,11 @@ fn shown_position(value: &CommittedOffset) -> String {
     format!("{}{metadata}{expires}", value.offset)
 }
 
-fn shown_metadata(value: &GroupMetadata) -> String {
+fn format_metadata(value: &GroupMetadata) -> String {
     let member = |member: &MemberMetadata| {
         let instance =
             member.instance_id.as_ref().map(|name| format!("[{name}]")).unwrap_or_default();
-        format!("{}{instance}:{}", member.member_id, shown_bytes(&member.assignment))
+        format!("{}{instance}:{}", member.member_id, format_bytes(&member.assignment))
     };
     let members: Vec<_> = value.members.iter().map(member).collect();
     let or_none = |text: Option<&str>| text.unwrap_or("-").to_owned();
@@ -60,8 +62,8 @@ fn shown_metadata(value: &GroupMetadata) -> String {
     )
 }
 
-fn shown_bytes(bytes: &Bytes) -> String {
-    if let Some(partitions) = consumer::shown_share(bytes) {
+fn format_bytes(bytes: &Bytes) -> String {
+    if let Some(partitions) = consumer::format_share(bytes) {
         partitions
     } else if bytes.len() > 20 {
         format!("{} bytes", bytes.len())
@@ -70,11 +72,11 @@ fn shown_bytes(bytes: &Bytes) -> String {
     }
 }
 
-pub(super) fn shown_reply(reply: &Reply) -> String {
+pub(super) fn format_reply(reply: &Reply) -> String {
     match reply {
-        Reply::JoinGroup(reply) => shown_join(reply),
+        Reply::JoinGroup(reply) => format_join(reply),
         Reply::SyncGroup(reply) if reply.error.is_none() => {
-            format!("share {:?}", shown_bytes(&reply.assignment))
+            format!("share {:?}", format_bytes(&reply.assignment))
         }
         Reply::SyncGroup(reply) => format!("sync {}", reply.error.name()),
         Reply::ShareHeartbeat(_)
@@ -88,7 +90,7 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
                 left.map(|left| format!("{}={}", left.member_id, left.error.name())).collect();
             format!("leave {} {}", reply.error.name(), left.join(" "))
         }
-        Reply::ConsumerHeartbeat(reply) => consumer::shown_heartbeat(reply),
+        Reply::ConsumerHeartbeat(reply) => consumer::format_heartbeat(reply),
         // No script sends this request.
         Reply::DescribeConsumers(group) => format!("{group:?}"),
         Reply::EndStaged(error) => format!("ended {}", error.name()),
@@ -100,7 +102,7 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
                     .map(move |(partition, error)| (&topic.name, partition, error))
             });
             let each: Vec<_> = each
-                .map(|(topic, partition, error)| shown_outcome(topic, *partition, *error))
+                .map(|(topic, partition, error)| format_outcome(topic, *partition, *error))
                 .collect();
             format!("commit {}", each.join(" "))
         }
@@ -111,7 +113,7 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
                 .flat_map(|topic| topic.partitions.iter().map(move |kept| (&topic.name, kept)))
                 .map(|(topic, kept)| match kept.error {
                     ErrorCode::None => format!("{topic}-{}={}", kept.partition, kept.offset),
-                    error => shown_outcome(topic, kept.partition, error),
+                    error => format_outcome(topic, kept.partition, error),
                 });
             format!("offsets {}", each.collect::<Vec<_>>().join(" "))
         }
@@ -122,11 +124,11 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
                 .flat_map(|(topic, partitions)| {
                     partitions.iter().map(move |(partition, error)| (topic, partition, error))
                 })
-                .map(|(topic, partition, error)| shown_outcome(topic, *partition, *error));
+                .map(|(topic, partition, error)| format_outcome(topic, *partition, *error));
             format!("forget {} {}", reply.error.name(), each.collect::<Vec<_>>().join(" "))
         }
         Reply::DeleteGroup(reply) => format!("delete {} {}", reply.group, reply.error.name()),
-        Reply::DescribeGroup(group) => shown_group(group),
+        Reply::DescribeGroup(group) => format_group(group),
         Reply::ListGroups(reply) => {
             let each = reply.groups.iter().map(|group| {
                 let kind = if group.kind == "classic" { "" } else { ", not classic" };
@@ -137,11 +139,11 @@ pub(super) fn shown_reply(reply: &Reply) -> String {
     }
 }
 
-fn shown_outcome(topic: &TopicName, partition: PartitionIndex, error: ErrorCode) -> String {
+fn format_outcome(topic: &TopicName, partition: PartitionIndex, error: ErrorCode) -> String {
     format!("{topic}-{partition}={}", error.name())
 }
 
-fn shown_join(reply: &JoinGroupReply) -> String {
+fn format_join(reply: &JoinGroupReply) -> String {
     if !reply.error.is_none() {
         return format!("join {} id={:?}", reply.error.name(), reply.member_id.as_str());
     }
@@ -157,9 +159,9 @@ fn shown_join(reply: &JoinGroupReply) -> String {
     )
 }
 
-fn shown_group(group: &DescribedGroup) -> String {
+fn format_group(group: &DescribedGroup) -> String {
     let member = |member: &DescribedMember| {
-        format!("{}:{}", member.member_id, shown_bytes(&member.assignment))
+        format!("{}:{}", member.member_id, format_bytes(&member.assignment))
     };
     let members: Vec<_> = group.members.iter().map(member).collect();
     format!(

@@ -1,7 +1,7 @@
 //! `sapwood server release` on a node that was just adopted, and after an interruption.
 //! [`super::live`] has the round trips.
 
-use super::live::{go_back, run_round};
+use super::live::{return_to_kafka, run_round};
 use super::{LIMIT, adopt, contents, node_with, server, start_all, three_nodes};
 use client::admin::NewTopic;
 use client::producer::Record;
@@ -59,8 +59,8 @@ fn a_release_keeps_the_schemas_and_asks_for_another_registry() {
 /// ext4 commits the length of a file before its data, so a power cut leaves zeros in an index.
 #[tokio::test]
 async fn a_release_leaves_no_index_that_a_power_cut_has_damaged() {
-    type Harm = fn(&mut Vec<u8>);
-    let harms: [(&str, Harm); 8] = [
+    type Corruption = fn(&mut Vec<u8>);
+    let corruptions: [(&str, Corruption); 8] = [
         ("timeindex", |_| ()),
         ("timeindex", |bytes| bytes.fill(0)),
         ("timeindex", |bytes| *bytes = vec![0; 12]),
@@ -83,9 +83,9 @@ async fn a_release_leaves_no_index_that_a_power_cut_has_damaged() {
     broker.stop().expect("a clean shutdown");
     let dir = broker.properties().log_dir();
     let path = |index, kind| dir.join(format!("logs-{index}/00000000000000000000.{kind}"));
-    for (index, (kind, harm)) in harms.iter().enumerate() {
+    for (index, (kind, corrupt)) in corruptions.iter().enumerate() {
         let mut bytes = fs::read(path(index, *kind)).expect("the index");
-        harm(&mut bytes);
+        corrupt(&mut bytes);
         fs::write(path(index, *kind), bytes).expect("the index");
     }
     let report = release(broker.properties(), "4.3");
@@ -169,6 +169,6 @@ fn an_older_kafka_refuses_a_half_released_node_and_serves_it_once_the_release_is
     early.wait(LIMIT).expect("Kafka exits");
     assert!(early.output().contains("Inconsistent snapshot state"), "{}", early.output_tail());
 
-    let _killed_when_dropped = go_back(&kafka, nodes, "3.8");
+    let _killed_when_dropped = return_to_kafka(&kafka, nodes, "3.8");
     run_round(1, nodes, "3.8");
 }

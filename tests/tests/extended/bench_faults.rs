@@ -24,11 +24,11 @@ struct Network {
 impl Network {
     async fn carry(self: Arc<Self>, client: TcpStream, broker: SocketAddr) -> std::io::Result<()> {
         let (mut asks, mut hears) = client.into_split();
-        let (mut answers, mut is_asked) = TcpStream::connect(broker).await?.into_split();
+        let (mut responses, mut is_asked) = TcpStream::connect(broker).await?.into_split();
         tokio::spawn(async move { tokio::io::copy(&mut asks, &mut is_asked).await });
-        let mut piece = vec![0; 1 << 20];
+        let mut chunk = vec![0; 1 << 20];
         loop {
-            let length = answers.read(&mut piece).await?;
+            let length = responses.read(&mut chunk).await?;
             tokio::time::sleep(Duration::from_millis(self.delay_ms.load(Ordering::Relaxed))).await;
             if self.left.fetch_sub(length as i64, Ordering::Relaxed) < length as i64 {
                 std::future::pending::<()>().await;
@@ -36,20 +36,20 @@ impl Network {
             if length == 0 {
                 return Ok(());
             }
-            hears.write_all(&piece[..length]).await?;
+            hears.write_all(&chunk[..length]).await?;
         }
     }
 }
 
 /// A broker behind a simulated network, and a working directory.
-struct Stage {
+struct Harness {
     broker: Sapwood,
     network: Arc<Network>,
     dir: TempDir,
     _runtime: Runtime,
 }
 
-impl Stage {
+impl Harness {
     fn set() -> Self {
         let runtime = Runtime::new().expect("a runtime");
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
@@ -92,12 +92,12 @@ fn result(dir: &Path) -> Value {
 
 #[test]
 fn consumers_work_when_responses_take_longer_than_a_poll() {
-    let stage = Stage::set();
-    stage.fill();
-    stage.network.delay_ms.store(150, Ordering::Relaxed);
+    let harness = Harness::set();
+    harness.fill();
+    harness.network.delay_ms.store(150, Ordering::Relaxed);
     for how in [&["--assign"][..], &["-g", "readers"]] {
         let output =
-            stage.bench(&[&["consume", "-t", "t", "-n", "3000", "--verify"][..], how].concat());
+            harness.bench(&[&["consume", "-t", "t", "-n", "3000", "--verify"][..], how].concat());
         assert_eq!(output.code, Some(0), "{how:?}: {}{}", output.out, output.err);
         assert!(output.out.contains("3000 verified, 0 lost, "), "{}", output.out);
     }
@@ -105,11 +105,11 @@ fn consumers_work_when_responses_take_longer_than_a_poll() {
 
 #[test]
 fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
-    let stage = Stage::set();
-    stage.fill();
-    stage.network.left.store(1_500_000, Ordering::Relaxed);
+    let harness = Harness::set();
+    harness.fill();
+    harness.network.left.store(1_500_000, Ordering::Relaxed);
     let line = ["consume", "-t", "t", "--assign", "--verify", "--idle-timeout", "2s"];
-    let output = stage.bench(&[&line[..], &["-X", "max.partition.fetch.bytes=100000"]].concat());
+    let output = harness.bench(&[&line[..], &["-X", "max.partition.fetch.bytes=100000"]].concat());
     assert_eq!(output.code, Some(1), "{}", output.out);
     assert!(output.err.contains("left unread"), "{}", output.err);
     assert!(output.out.contains("lost unknown (not all records were read)"), "{}", output.out);
@@ -117,14 +117,14 @@ fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
 
 #[test]
 fn waiting_at_the_end_of_a_topic_is_not_measured() {
-    let stage = Stage::set();
-    stage.fill();
+    let harness = Harness::set();
+    harness.fill();
     let line = ["consume", "-t", "t", "--idle-timeout", "3s", "--json", "r.json"];
     let began = wait::now();
-    let output = stage.bench(&[&line[..], &["--reporting-interval", "500ms"]].concat());
+    let output = harness.bench(&[&line[..], &["--reporting-interval", "500ms"]].concat());
     let took = began.elapsed().as_secs_f64();
     assert_eq!(output.code, Some(0), "{}", output.err);
-    let all = result(stage.dir.path());
+    let all = result(harness.dir.path());
     assert_eq!(all["recordsRead"], 3000);
     let seconds = all["seconds"].as_f64().expect("a number");
     assert!(seconds > 0.0 && seconds <= took - 3.0, "{seconds} s of {took} s");

@@ -1,4 +1,4 @@
-//! An honest tenant without logins, on a broker with 512 MB. It leaves the state of a week behind,
+//! A benign tenant without logins, on a broker with 512 MB. It leaves the state of a week behind,
 //! and is never refused or disconnected.
 //!
 //! Time is compressed, so nothing expires. That keeps more than a real week would.
@@ -51,7 +51,7 @@ struct Week {
     /// The clients of each library, on each day from `first_real_day` on.
     real: Counts,
     first_real_day: usize,
-    /// True if the hostile tenant attacks after the week, while the honest one goes on.
+    /// True if the hostile tenant attacks after the week, while the benign one continues.
     ends_with_attack: bool,
 }
 
@@ -90,7 +90,7 @@ fn serve(week: &Week) {
     let _alone = MANY_CONNECTIONS.lock();
     let dir = TempDir::new().expect("a directory");
     let mut properties = Properties::alone(dir.path());
-    // The honest tenant uses the listener without logins, so its address is its account.
+    // The benign tenant uses the listener without logins, so its address identifies it.
     let ports = Ports::configure(&mut properties);
     let cgroup = Cgroup::with_memory(512_000_000).expect("a control group");
     let mut command = cgroup.command();

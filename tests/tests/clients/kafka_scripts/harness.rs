@@ -1,4 +1,4 @@
-//! A stage: a cluster of several nodes, with Kafka's tools and ours, whose output must match.
+//! A cluster of several nodes, with Kafka's tools and ours, whose output must match.
 
 use super::normal;
 use sapwood_tests::fixtures::command_line::words;
@@ -9,14 +9,14 @@ use std::process::Command;
 use tempfile::TempDir;
 
 /// A cluster with both sets of tools.
-pub(super) struct Stage {
+pub(super) struct Harness {
     pub(super) cluster: Cluster,
     kafka: KafkaTools,
     /// Holds our scripts, and the files that command lines refer to.
     dir: TempDir,
 }
 
-impl Stage {
+impl Harness {
     /// Installs the tools for this cluster.
     pub(super) fn of(cluster: Cluster) -> Self {
         let dir = TempDir::new().expect("a directory");

@@ -35,9 +35,9 @@ fn a_foreign_file_on_one_follower_costs_no_record() {
     let free = rustix::fs::statvfs(disk.path()).expect("the file system");
     ballast(&disk.path().join("foreign"), ((free.f_bavail * free.f_frsize) >> 20) - 80)
         .expect("88% are used");
-    let is_pressed =
+    let is_under_pressure =
         || cluster.brokers[2].child().output().contains("a disk is under pressure").then_some(());
-    wait::until("the pressure", LIMIT, is_pressed).expect("the broker notices");
+    wait::until("the pressure", LIMIT, is_under_pressure).expect("the broker notices");
     // Two rounds of relief.
     wait::pause(Duration::from_secs(7));
     run("topic undelete deleted");

@@ -30,7 +30,7 @@ const LOGIN: [(&str, &str); 4] = [
 
 /// A delivery, as a worker has printed it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Got {
+pub(super) struct Delivery {
     pub(super) at_ms: i64,
     pub(super) offset: usize,
     pub(super) count: u8,
@@ -38,7 +38,7 @@ pub(super) struct Got {
 }
 
 /// Broker 1 leads the queues, and only the last broker has the dead letter topics.
-pub(super) struct Stage {
+pub(super) struct Harness {
     /// The release of the Java client.
     pub(super) java: &'static str,
     /// The running workers, in the order in which they were started.
@@ -51,7 +51,7 @@ pub(super) struct Stage {
     dir: TempDir,
 }
 
-impl Stage {
+impl Harness {
     /// Starts the brokers, and gives the groups these `key=value` settings.
     pub(super) fn new(brokers: usize, settings: &str) -> Self {
         Self::start(brokers, settings, false)
@@ -60,13 +60,13 @@ impl Stage {
     /// Like [`Self::new`], but the workers log in as a user who may only read their topic in their
     /// group.
     pub(super) fn secured(brokers: usize, settings: &str) -> Self {
-        let stage = Self::start(brokers, settings, true);
-        let run = |words: &str| run_sapwood(&stage.cluster.bootstrap(), words).expect(words);
+        let harness = Self::start(brokers, settings, true);
+        let run = |words: &str| run_sapwood(&harness.cluster.bootstrap(), words).expect(words);
         run("user create ada --password hers");
         for queue in CLIENTS {
             run(&format!("acl create --allow ada --consumer --group {queue} --topic {queue}"));
         }
-        stage
+        harness
     }
 
     fn start(brokers: usize, settings: &str, is_secured: bool) -> Self {
@@ -156,10 +156,10 @@ impl Stage {
 
     /// Waits until the deliveries of a queue meet a condition, and returns them in the order of
     /// their times.
-    pub(super) fn until(&self, queue: &str, is_met: impl Fn(&[Got]) -> bool) -> Vec<Got> {
+    pub(super) fn until(&self, queue: &str, is_met: impl Fn(&[Delivery]) -> bool) -> Vec<Delivery> {
         let parse = |line: &str| {
             let mut words = line.strip_prefix("got ")?.split(' ');
-            Some(Got {
+            Some(Delivery {
                 at_ms: words.next()?.parse().ok()?,
                 offset: words.next()?.parse().ok()?,
                 count: words.next()?.parse().ok()?,
@@ -235,7 +235,7 @@ fn name(topic: &str) -> TopicName {
     TopicName::new(topic).expect("a valid name")
 }
 
-/// Returns a record with a plan for the workers. [`Stage::write`] sets its topic.
+/// Returns a record with a plan for the workers. [`Harness::write`] sets its topic.
 pub(super) fn record(plan: &str) -> Record {
     Record::new(name("queue"), plan.to_owned())
 }

@@ -309,7 +309,7 @@ fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
 }
 
 #[test]
-fn only_the_user_whose_streams_fill_its_account_is_refused() {
+fn only_the_user_whose_streams_fill_its_memory_pool_is_refused() {
     let secured = Secured::start_with(|properties| {
         properties.set("client.memory.max.bytes", "16777216");
     });

@@ -34,14 +34,14 @@ fn prepare(probe: &Probe, nodes: [Host; 3]) -> String {
 }
 
 /// Freezes the disk under load, and waits for the failover. Returns the connections of the load.
-fn fail_over(lab: &mut Lab, probe: &Probe, sick: Host, group: &str) -> Vec<TcpStream> {
+fn fail_over(lab: &mut Lab, probe: &Probe, faulty: Host, group: &str) -> Vec<TcpStream> {
     let produce =
         |number: i32| frame(9, &requests::produce(TOPIC, number % PARTITIONS, "load", 8_192));
     let mut frames = vec![frame(8, &requests::commit(group, TOPIC)); COMMITTERS];
     frames.extend((0..PRODUCERS).map(produce));
     let mut load: Vec<TcpStream> =
-        frames.iter().map(|_| probe.connect(sick).expect("a connection")).collect();
-    machine(lab, sick).disk.hang().expect("the disk hangs");
+        frames.iter().map(|_| probe.connect(faulty).expect("a connection")).collect();
+    machine(lab, faulty).disk.hang().expect("the disk hangs");
     for (stream, request) in load.iter_mut().zip(&frames) {
         stream.write_all(request).expect("the request is sent");
     }
@@ -55,12 +55,12 @@ fn fail_over(lab: &mut Lab, probe: &Probe, sick: Host, group: &str) -> Vec<TcpSt
 fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
     let mut lab = Lab::start(3, with_two_data_disks).expect("a lab");
     let nodes = controller_first(&lab);
-    let [sick, second, third] = nodes;
+    let [faulty, second, third] = nodes;
     let probe = Probe::via(&lab, second);
-    let dirs = machine(&mut lab, sick).broker.properties().get("log.dirs").to_owned();
+    let dirs = machine(&mut lab, faulty).broker.properties().get("log.dirs").to_owned();
     let (bad, good) = dirs.split_once(',').expect("two log dirs");
     let change =
-        |verb: &str, dir: &str| probe.run(&format!("cluster {verb} {} --log-dir {dir}", sick.0));
+        |verb: &str, dir: &str| probe.run(&format!("cluster {verb} {} --log-dir {dir}", faulty.0));
     change("cordon", good);
     let group = prepare(&probe, nodes);
     probe.create("deleted", 1, &nodes);
@@ -71,7 +71,7 @@ fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
     let leader = || soon("a leader on the healthy disk", || probe.leader("healthy", 0));
     let before = leader();
 
-    let _load = fail_over(&mut lab, &probe, sick, &group);
+    let _load = fail_over(&mut lab, &probe, faulty, &group);
     probe.await_writes("healthy", 1);
     probe.run("topic delete deleted --yes");
     probe.create("created", 2, &nodes);
@@ -81,7 +81,7 @@ fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
     probe.await_writes("healthy", 1);
     probe.await_writes("created", 2);
 
-    machine(&mut lab, sick).disk.resume().expect("the disk resumes");
+    machine(&mut lab, faulty).disk.resume().expect("the disk resumes");
     machine(&mut lab, third).restart().expect("the broker starts");
     probe.await_health();
     probe.await_writes(TOPIC, PARTITIONS);
@@ -91,13 +91,13 @@ fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
 fn a_node_whose_only_data_disk_is_frozen_responds_and_stays_unfenced() {
     let mut lab = Lab::start(3, with_one_data_disk).expect("a lab");
     let nodes = controller_first(&lab);
-    let [sick, second, _] = nodes;
+    let [faulty, second, _] = nodes;
     let probe = Probe::via(&lab, second);
     let group = prepare(&probe, nodes);
 
-    let _load = fail_over(&mut lab, &probe, sick, &group);
+    let _load = fail_over(&mut lab, &probe, faulty, &group);
     soon("the node to name the new leader", || {
-        Probe::via(&lab, sick).leader(TOPIC, 0).filter(|(leader, _)| *leader != sick)
+        Probe::via(&lab, faulty).leader(TOPIC, 0).filter(|(leader, _)| *leader != faulty)
     });
     for _ in 0..8 {
         wait::pause(SESSION / 4);
@@ -106,6 +106,6 @@ fn a_node_whose_only_data_disk_is_frozen_responds_and_stays_unfenced() {
         assert_eq!(unfenced.len(), 3, "a broker is fenced: {unfenced:?}");
     }
 
-    machine(&mut lab, sick).disk.resume().expect("the disk resumes");
+    machine(&mut lab, faulty).disk.resume().expect("the disk resumes");
     probe.await_health();
 }
