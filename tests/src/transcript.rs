@@ -36,16 +36,16 @@ const LINE_LIMIT_SECONDS: &str = "60";
 /// The environment of a transcript: its own broker, and an empty directory as home and working
 /// directory.
 #[derive(Debug)]
-pub struct Stage {
+pub struct TranscriptRunner {
     broker: Sapwood,
     dir: TempDir,
     bin: TempDir,
     names: Vec<(Regex, &'static str)>,
 }
 
-impl Stage {
+impl TranscriptRunner {
     /// Starts the broker.
-    pub fn set() -> Result<Self> {
+    pub fn start() -> Result<Self> {
         let dir = TempDir::new()?;
         let bin = TempDir::new()?;
         std::os::unix::fs::symlink(binary()?, bin.path().join("sapwood"))?;

@@ -9,7 +9,7 @@ use sapwood_tests::process::{
     Child, CmdOutput, Sapwood, binary, free_port, sapwood_command, signal, wait, workspace,
 };
 use sapwood_tests::raw_producer::RawProducer;
-use sapwood_tests::transcript::Stage;
+use sapwood_tests::transcript::TranscriptRunner;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -24,9 +24,9 @@ macro_rules! transcripts {
     ($($name:ident),* $(,)?) => {
         $(#[test]
         fn $name() {
-            let stage = Stage::set().expect("a broker");
+            let runner = TranscriptRunner::start().expect("a broker");
             let path = scripts().join(concat!(stringify!($name), ".txt"));
-            stage.play(&path).unwrap_or_else(|error| panic!("{error:#}"));
+            runner.play(&path).unwrap_or_else(|error| panic!("{error:#}"));
         })*
 
         const NAMES: &[&str] = &[$(stringify!($name)),*];

@@ -39,7 +39,7 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
     (broker, client)
 }
 
-/// If a coordinator that was just found answers NOT_COORDINATOR, librdkafka reports the error to
+/// If a coordinator that was just found returns NOT_COORDINATOR, librdkafka reports the error to
 /// the application.
 #[test]
 fn a_coordinator_is_returned_only_once_it_is_ready() {

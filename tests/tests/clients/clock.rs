@@ -394,7 +394,7 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     }
 }
 
-/// Before, the follower noted its wrong time for the segment, and deleted all its records on all
+/// Before, the follower recorded its wrong time for the segment, and deleted all its records on all
 /// three brokers once it led.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {

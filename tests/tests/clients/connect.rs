@@ -92,7 +92,8 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
             0 => workers[at] = start(&connect, bootstrap, dir.path(), &format!("again-{turn}")),
             _ => signal::thaw(workers[at].child.pid()),
         }
-        // A thawed worker believes that it still runs its old task, until it hears from the others.
+        // A resumed worker believes that it still runs its old task, until it hears from the
+        // others.
         let are_both_there = || {
             let group = run_sapwood(bootstrap, "group describe connect").expect("a group");
             (group.contains("Stable") && group.contains("count  2")).then_some(())

@@ -106,7 +106,7 @@ fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
     wait::until("the lines to leave the disk", Duration::from_secs(60), is_remote)
         .expect("in time");
     run("topic alter history -c local.retention.ms=1h");
-    // The group finds an empty cache, and a leader that has not listed its runs.
+    // The group finds an empty cache, and a leader that has not listed its remote segments.
     broker.restart().expect("the broker restarts");
     run_peer("catch-up");
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 const DUMP_LOG: &str = "org.apache.kafka.tools.DumpLogSegments";
 
-/// Compares the output of Kafka's tool and ours for files in a folder, except for stack traces.
+/// Compares the output of Kafka's tool and ours for files in a directory, except for stack traces.
 fn compare(kafka: &mut KafkaTools, folder: &Path, files: &str, options: &[&str]) {
     let file = |name: &str| folder.join(name).display().to_string();
     let files: Vec<String> = files.split(' ').map(file).collect();

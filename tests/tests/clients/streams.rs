@@ -10,7 +10,7 @@ use sapwood_tests::process::{Cluster, Properties, Sapwood, binary, run_sapwood, 
 const LIMIT: Duration = Duration::from_secs(300);
 const SECONDS: u32 = 60;
 
-/// Lets a streams group react soon.
+/// Shortens the intervals of streams groups.
 fn hurry(properties: &mut Properties) {
     properties
         .set("group.streams.initial.rebalance.delay.ms", "0")

@@ -1,5 +1,5 @@
-//! The footprint of a group, which its tenant pays, is at least the heap that its coordinator keeps
-//! for it.
+//! The footprint of a group, which is charged to its tenant, is at least the heap that its
+//! coordinator keeps for it.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A group's work costs its own size, whatever else its coordinator holds. The tests count
+//! A group's cost depends on its own size, not on its coordinator's other groups. The tests count
 //! allocated bytes, and names that are visited.
 
 use std::collections::BTreeSet;

@@ -107,7 +107,7 @@ fn a_lookup_costs_the_same_among_many_segments() {
     assert!(many <= 2 * few, "{few} bytes among few segments, and {many} among many");
 }
 
-/// A search may load or rebuild indexes, which only the cooling of a warm log releases.
+/// A search may load or rebuild indexes, which are released only when a warm log becomes cold.
 #[test]
 fn a_search_makes_a_cold_log_warm() {
     let _shared = PROCESS.read();

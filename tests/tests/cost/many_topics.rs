@@ -1,4 +1,4 @@
-//! A request about one item allocates no more beside many topics than beside few, in any API.
+//! A request about one item allocates no more with many topics than with few, in any API.
 //!
 //! The broker runs in this process, so that its heap can be counted. A scan that allocates nothing
 //! goes unnoticed here; the part `apis` of `bench/compare growth` measures processor time.

@@ -32,9 +32,9 @@ const ALLOWANCE: isize = 64 << 20;
 const BYTES_NOISE: usize = 8 << 20;
 /// The steps that the broker's periodic work may add to a measurement.
 const STEPS_NOISE: usize = 20_000;
-/// The steps that a calm broker may take in 300 ms.
+/// The steps that an idle broker may take in 300 ms.
 const STEPS_IDLE: usize = 5000;
-/// The bytes of requests that a calm broker may hold. An idle connection keeps its buffer for a
+/// The bytes of requests that an idle broker may hold. An idle connection keeps its buffer for a
 /// while.
 const REQUEST_BYTES_IDLE: f64 = 500_000.0;
 /// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes
@@ -118,7 +118,8 @@ fn no_request_at_its_limit_exceeds_the_budget() {
     });
 }
 
-/// Passes the attacks of each API and route to `act`, and then fails with a table of all offences.
+/// Passes the attacks of each API and route to `act`, and then fails with a table of all
+/// violations.
 fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let _alone = PROCESS.write();
     heap::ignore_this_thread();
@@ -136,18 +137,18 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let tenant = Tenant::set_up(ports);
     let mut all = tenant.attacks();
     let quiet = memory_usage(ports).expect("the metrics");
-    let mut sweep = Sweep { tenant, ports, idle: heap::held(), offences: Vec::new() };
+    let mut sweep = Sweep { tenant, ports, idle: heap::held(), violations: Vec::new() };
     let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
     all.retain(|attacks| attacks.iter().any(|attack| attack.to_string().contains(&wanted)));
     assert!(!all.is_empty(), "no attack has {wanted:?} in its name");
     for attacks in &all {
         act(&mut sweep, attacks);
     }
-    let Sweep { tenant, mut offences, .. } = sweep;
+    let Sweep { tenant, mut violations, .. } = sweep;
     drop(tenant);
-    offences.extend(unreleased(ports, &quiet));
+    violations.extend(unreleased(ports, &quiet));
     runtime.block_on(Box::pin(running.stop()));
-    assert!(offences.is_empty(), "\n| attack | manner | offence |\n{}", offences.join("\n"));
+    assert!(violations.is_empty(), "\n| attack | manner | offence |\n{}", violations.join("\n"));
 }
 
 struct Sweep {
@@ -156,11 +157,11 @@ struct Sweep {
     /// The broker's memory before the first attack.
     idle: isize,
     /// The rows of the table.
-    offences: Vec<String>,
+    violations: Vec<String>,
 }
 
 impl Sweep {
-    /// Checks that twice the items take about twice the steps. It tries again before it complains,
+    /// Checks that twice the items take about twice the steps. It tries again before it fails,
     /// since the first request may load state.
     fn double(&mut self, attack: &Attack, half: usize) {
         let mut steps = [0; 2];
@@ -248,8 +249,8 @@ impl Sweep {
         await_idle(self.ports);
     }
 
-    /// Checks the broker's memory during `act`. After an offence, its remains do not count against
-    /// the later attacks.
+    /// Checks the broker's memory during `act`. After a violation, leftover memory does not count
+    /// against the later attacks.
     fn watch(&mut self, attack: &Attack, variant: &str, act: impl FnOnce(&mut Tenant)) {
         heap::take_peak();
         let before = heap::held() - self.idle;
@@ -267,11 +268,11 @@ impl Sweep {
         let row = format!("| {attack} | {variant} | {violation} |");
         // A later panic must not hide it.
         println!("{row}");
-        self.offences.push(row);
+        self.violations.push(row);
     }
 }
 
-/// Waits until the broker has worked off the requests of closed connections, so that they do not
+/// Waits until the broker has processed the requests of closed connections, so that they do not
 /// count against the next attack. Those that wait for headroom take no steps yet.
 fn await_idle(ports: Ports) {
     let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
@@ -283,7 +284,7 @@ fn await_idle(ports: Ports) {
 }
 
 /// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each
-/// holding that stays higher.
+/// category that stays higher.
 fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = vec!["| all | gone | the tenant has no room for the metrics |".to_owned()];
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
@@ -302,8 +303,8 @@ fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
     rows
 }
 
-/// Returns the bytes of each holding. On a quiet broker, they are zero except for this request
-/// itself. The tenant asks for them, so there are none while it lacks headroom.
+/// Returns the reserved bytes of each category. On a quiet broker, they are zero except for this
+/// request itself. The tenant asks for them, so there are none while it lacks headroom.
 fn memory_usage(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let page =
         http::request_with(ports.http, "GET", "/metrics", &format!("{}\r\n", authorization()));

@@ -1,5 +1,5 @@
-//! A tenant pays for the groups, transactions, producers and names that it leaves behind, and takes
-//! no memory from another.
+//! A tenant is charged for the groups, transactions, producers and names that it leaves behind, and
+//! takes no memory from another.
 
 use std::net::SocketAddr;
 use std::time::Duration;

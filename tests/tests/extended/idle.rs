@@ -171,7 +171,7 @@ async fn a_new_topic_causes_no_visits_to_the_others_of_its_storage_quota() {
     fixture.client.admin().alter_quotas(&all_topics, &quota).await.expect("the quota");
     fixture.written(NewTopic::new("team.idle"), IDLE_PARTITIONS, 0).await;
 
-    // The visits that follow the writes must end. Each try contains a round of the quotas.
+    // The visits that follow the writes must end. Each try contains a pass over the quotas.
     let started = wait::now();
     for number in 0..u16::MAX {
         let before = fixture.visits();

@@ -1,4 +1,4 @@
-//! A change costs its own size, however many partitions a broker has.
+//! The cost of a change does not depend on the broker's number of partitions.
 
 use std::fs;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Tenants pay for the requests, responses and sessions that they keep alive.
+//! Tenants are charged for the requests, responses and sessions that they keep alive.
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -255,7 +255,7 @@ async fn unread_copies_of_a_huge_batch_stop_at_the_memory_limit_of_their_tenant(
     }
     let are_handled = || it.metric("sapwood_requests_total{api=\"Fetch\"}") >= 25.0;
     wait::until("the fetches", LIMIT, || are_handled().then_some(())).expect("they are answered");
-    // All but one have waited for a permit in vain, and have no records.
+    // All but one have timed out waiting for a permit, and have no records.
     let held = it.metric("sapwood_memory_pool_bytes{category=\"responses\"}");
     assert!(held < BUDGET as f64, "the responses hold {held} bytes");
     let read = it.metric("sapwood_topic_bytes_out_total{topic=\"logs\"}");

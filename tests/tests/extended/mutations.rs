@@ -1,4 +1,4 @@
-//! The faults that the soak tier plants quote source text, which a rename may change.
+//! The mutations of the soak tier quote source text, which a rename may change.
 
 use std::fs;
 

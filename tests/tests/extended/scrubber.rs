@@ -1,4 +1,4 @@
-//! The regular check of all segments.
+//! The scrubber, which periodically verifies all segments.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -42,7 +42,7 @@ fn the_scrubber_resumes_after_a_restart() {
     let byte = fs::read(&path).expect("the segment exists")[500];
     let file = fs::OpenOptions::new().write(true).open(&path).expect("the segment exists");
     file.write_all_at(&[!byte], 500).expect("overwrite a byte");
-    // At this rate, a round that began with the first topic would never reach the second.
+    // At this rate, a pass that began with the first topic would never reach the second.
     let restarted = broker.restart_with(|properties| {
         properties.set(RATE, "1");
     });

@@ -21,7 +21,8 @@ const BLUE: Color = Color::Idx(4);
 /// Two topics that differ only in the middle.
 const EUROPE: &str = "logs.production.kubernetes.ingress-nginx.frontend.europe.controller.access.structured-json.version-2";
 const AMERICA: &str = "logs.production.kubernetes.ingress-nginx.frontend.america.controller.access.structured-json.version-2";
-/// A name that tries to conceal text, to imitate paint, and to take more columns than it seems to.
+/// A name that tries to conceal text, to imitate colours, and to take more columns than it seems
+/// to.
 const HOSTILE: &str = "\x1b[8m\x1b_0\x1b\\\x1b[35m日本語のとても長いグループの名前日本語のとても長いグループの名前\u{202e}-and-a-long-tail";
 
 /// The commands that print tables or pages. `TOPIC`, `NAME`, `FILE`, `SCHEMA` and `LOG` stand for

@@ -5,7 +5,7 @@ use sapwood_tests::sim::Scale::Partial;
 use sapwood_tests::sim::check_seeds;
 
 #[test]
-fn planned_changes_lose_and_double_nothing() {
+fn planned_changes_lose_and_duplicate_nothing() {
     check_seeds("planned_changes", &(0..Handovers.cases()), Partial(Handovers));
 }
 

@@ -4,7 +4,7 @@ use sapwood_tests::sim::PartialFailure::Queues;
 use sapwood_tests::sim::Scale::Partial;
 use sapwood_tests::sim::{assert_repeatable, check_seeds};
 
-/// The cases without which a rule would hold by default.
+/// The cases without which a rule would hold vacuously.
 const CASES: [&str; 15] = [
     "full response",
     "load by a new leader",

@@ -46,7 +46,7 @@ struct Counts {
 
 /// The clients of a week. A real one takes a hundred times as long as its requests alone.
 struct Week {
-    /// The clients of each day of which only the requests are sent.
+    /// The daily clients that are simulated by sending their requests.
     emulated: Counts,
     /// The clients of each library, on each day from `first_real_day` on.
     real: Counts,

@@ -196,7 +196,7 @@ fn a_broken_link_is_bypassed_and_shown_by_the_console() {
     assert_eq!(violations, [""; 0]);
 }
 
-/// Previously, the controller's answers to its heartbeats extended the lease of a leader that did
+/// Previously, the controller's responses to its heartbeats extended the lease of a leader that did
 /// not learn of its replacement, and its console said that the cluster was healthy.
 #[test]
 #[ignore = "soak tier"]

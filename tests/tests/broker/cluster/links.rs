@@ -207,7 +207,7 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
 }
 
-/// Regression test: a broker went on with its block of producer ids from before the link, once the
+/// Regression test: a broker kept using its block of producer ids from before the link, once the
 /// link had ended.
 #[tokio::test]
 #[ignore = "slow: starts two brokers for one rare case"]

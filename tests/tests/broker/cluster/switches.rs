@@ -169,7 +169,7 @@ async fn a_producer_at_the_source_prevents_the_switch_even_if_it_pauses() {
     assert_eq!(link.state().await, LinkState::Copying);
 }
 
-/// Regression: the coordinator rejected the handover, which took that for a group that had moved.
+/// Regression: the coordinator rejected the handover, which concluded that the group had moved.
 #[tokio::test]
 #[ignore = "slow: waits for a group to form"]
 async fn a_group_with_members_here_prevents_the_switch_until_it_can_take_its_offsets() {

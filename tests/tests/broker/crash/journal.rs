@@ -1,4 +1,4 @@
-//! The write-ahead journal, as an operator meets it: after a crash, and after a clean shutdown.
+//! The write-ahead journal, as an operator sees it: after a crash, and after a clean shutdown.
 
 use std::fs;
 use std::ops::Range;

@@ -129,7 +129,7 @@ async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
 }
 
 /// A consumer at the end of an idle partition sends OffsetForLeaderEpoch after a restart.
-/// Previously, it mistook an "unknown" answer for log truncation, and reset its position to the
+/// Previously, it mistook an "unknown" response for log truncation, and reset its position to the
 /// end, skipping new records.
 #[tokio::test]
 async fn an_epoch_without_records_ends_at_the_log_end_offset() {

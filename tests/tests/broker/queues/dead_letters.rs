@@ -45,7 +45,8 @@ fn noise(len: usize) -> Vec<u8> {
     std::iter::successors(Some(1), next).map(|it| (it >> 56) as u8).take(len).collect()
 }
 
-/// Starts a queue whose dead letter topic takes 2,000 bytes, and writes records with these values.
+/// Starts a queue whose dead letter topic accepts 2,000 bytes, and writes records with these
+/// values.
 async fn start_narrow(values: &[&[u8]]) -> Queue {
     let queue = Queue::start(&[NAME, COPY]).await;
     queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
@@ -70,16 +71,16 @@ async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
     let mut bob = queue.join("bob");
     bob.assert_idle();
     queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
-    let letters = queue.dead_letters(2).await;
+    let dead_letters = queue.dead_letters(2).await;
     let names = ["topic", "partition", "offset", "group", "delivery.count", "message"];
-    let values = names.map(|name| header(&letters[0], &format!("__dlq.errors.{name}")));
+    let values = names.map(|name| header(&dead_letters[0], &format!("__dlq.errors.{name}")));
     assert_eq!(values, [TOPIC, "0", "0", GROUP, "1", "Offset rejected by client."]);
     assert_eq!(
-        (header(&letters[0], "trace"), letters[0].key.as_deref()),
+        (header(&dead_letters[0], "trace"), dead_letters[0].key.as_deref()),
         ("7", Some(&b"small"[..]))
     );
     assert_eq!(
-        (header(&letters[1], "__dlq.errors.offset"), letters[1].value.as_deref()),
+        (header(&dead_letters[1], "__dlq.errors.offset"), dead_letters[1].value.as_deref()),
         ("1", Some(&[b'x'; 5_000][..])),
         "it fits once it is compressed"
     );
@@ -175,15 +176,17 @@ async fn a_dead_letter_without_content_says_why() {
     queue.dead_letters(2).await;
     await_blocker(&queue, "the largest of 2").await;
     queue.run("topic trim jobs --offset 1 -y");
-    // New metadata spares the wait for the next review.
+    // New metadata avoids the wait for the next periodic check.
     queue.run("topic create other");
     queue.dead_letters(3).await;
     queue.set(&[DROP]).await.expect("it is valid");
-    let letters = queue.dead_letters(4).await;
+    let dead_letters = queue.dead_letters(4).await;
     assert!(
-        letters.iter().all(|dead_letter| dead_letter.key.is_none() && dead_letter.value.is_none())
+        dead_letters
+            .iter()
+            .all(|dead_letter| dead_letter.key.is_none() && dead_letter.value.is_none())
     );
-    let reasons = letters.iter().map(|dead_letter| {
+    let reasons = dead_letters.iter().map(|dead_letter| {
         (header(dead_letter, "__dlq.errors.offset"), header(dead_letter, MISSING))
     });
     assert_eq!(

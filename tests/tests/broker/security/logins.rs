@@ -1,4 +1,4 @@
-//! The rules that apply to every way to log in with a password: revocation, delay and audit.
+//! The rules that apply to every method of password login: revocation, delay and audit.
 
 use std::net::SocketAddr;
 use std::num::NonZeroU32;

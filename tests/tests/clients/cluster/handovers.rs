@@ -1,4 +1,4 @@
-//! Planned changes of leader lose and double no line of shippers with `acks=1`
+//! Planned changes of leader neither lose nor duplicate a line that was written with `acks=1`
 //! (docs/decisions/handovers.md).
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! A broker that requires authentication, and the ways in which a client can connect.
+//! A broker that requires authentication, and the modes in which a client can connect.
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::Peer;

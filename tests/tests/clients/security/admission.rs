@@ -1,4 +1,4 @@
-//! The expectations of the matrix of admission are the decisions of a live Kafka.
+//! Checks the expected results of the admission matrix against a live Kafka.
 
 use sapwood_tests::admission::Matrix;
 use sapwood_tests::peers::Kind;

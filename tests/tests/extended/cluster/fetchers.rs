@@ -57,7 +57,7 @@ async fn the_number_of_fetchers_changes_at_run_time() {
     assert_eq!(count(&client, &topic, PARTITIONS).await, 300);
 }
 
-/// A leader answers at once if a session has no partitions. Previously, the follower then fetched
+/// A leader responds at once if a session has no partitions. Previously, the follower then fetched
 /// again at once.
 #[tokio::test]
 async fn a_fetcher_whose_partitions_are_all_paused_does_not_spin() {

@@ -168,7 +168,7 @@ async fn a_topic_has_charts_on_a_broker_without_its_partitions() {
     console_client.sees("/topics/orders", "The charts leave out broker 3, which gave no report.");
 }
 
-/// A stopped process accepts connections but never answers, like a machine that has lost power.
+/// A stopped process accepts connections but never responds, like a machine that has lost power.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for the time limits of pages and forms"]
 async fn silent_brokers_give_partial_pages_and_failed_forms_instead_of_hanging() {

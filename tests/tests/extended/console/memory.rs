@@ -11,7 +11,7 @@ use sapwood_tests::test_client::TestClient;
 
 use super::console_client::{ConsoleClient, LIMIT};
 
-/// Waits until the console's holdings, which include the request for them, are above or below a
+/// Waits until the console's reservations, which include the request for them, are above or below a
 /// megabyte.
 fn await_memory_usage(console_client: &ConsoleClient, are_large: bool) {
     let is_met = || {

@@ -293,7 +293,7 @@ async fn a_dead_letter_without_content_is_read_from_its_topic_or_reported() {
     assert_eq!(values, ["b", "c", "b", "c"].map(|value| Some(value.into())));
 }
 
-/// Regression: the position passed such dead letters, so that a later replay could not bring them
+/// Regression: the position skipped such dead letters, so that a later replay could not bring them
 /// back.
 #[tokio::test]
 async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
@@ -525,8 +525,8 @@ async fn a_replay_names_a_dead_letter_before_it_skips_it() {
     }
 }
 
-/// Regression: the replay committed its position in the new topic, so the next one passed the first
-/// letters there.
+/// Regression: the replay committed its position in the new topic, so the next one skipped the
+/// first dead letters there.
 #[tokio::test]
 async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
     let queue = OperatedQueue::created("", |_| {}).await;

@@ -1,4 +1,4 @@
-//! Which member gets a record, and when.
+//! The dispatch of records to members: its order and its timing.
 
 use protocol::batch::batches;
 use protocol::ids::PartitionIndex;

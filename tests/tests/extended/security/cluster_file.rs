@@ -359,7 +359,7 @@ fn passwords_change_only_on_request_and_the_caller_keeps_access() {
     user("billing", "first").run("topic list", "", 4);
     user("billing", "second").run("topic list", "", 0);
 
-    // A user who may only look changes nothing, not even what it has the right to.
+    // A user who may only look changes nothing, not even what it is permitted to.
     operator.run("acl create --allow billing --cluster --operation describe,create", "", 0);
     let file = "topics: [{name: new}]\nusers: [{name: eve, password_env: PASSWORD}]";
     user("billing", "second").refused(

@@ -12,7 +12,7 @@ use super::LIMIT;
 
 const HOSTS: [&str; 3] = ["127.0.0.22", "127.0.0.23", "127.0.0.24"];
 
-/// Copies the files of a host from the operator's folder to that host's own.
+/// Copies the files of a host from the operator's directory to that host's own.
 fn deliver(folder: &Path, host: &str) {
     for name in ["ca.pem".to_owned(), format!("{host}.pem")] {
         fs::copy(folder.join(&name), folder.with_file_name(host).join(&name)).expect("a copy");

@@ -1,4 +1,4 @@
-//! Compacted topics, which go to the store only for the backup.
+//! Compacted topics, which are uploaded only for the backup.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -51,7 +51,7 @@ async fn delete(log: &Log, key: &'static str) {
     log.client().write([Record::tombstone(Log::topic()).key(key)]).await.expect("a tombstone");
 }
 
-/// Writes large records, in which this many keys take turns.
+/// Writes large records, which cycle through this many keys.
 async fn fill(log: &Log, records: i64, keys: i64) {
     let record =
         |at: i64| Record::new(Log::topic(), value_of(at)).key(format!("filler-{}", at % keys));
@@ -68,7 +68,7 @@ async fn records_of(log: &Log, key: &str) -> Vec<bool> {
         .collect()
 }
 
-/// Waits for a round of the cleaner that has seen all earlier records.
+/// Waits for a pass of the cleaner that has seen all earlier records.
 async fn compact(log: &Log) {
     put(log, "witness").await;
     put(log, "witness").await;

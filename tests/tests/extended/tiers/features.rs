@@ -1,4 +1,4 @@
-//! Tiered topics meet the scrubber, moves between disks, quotas, links and the tools. The
+//! Tiered topics combined with the scrubber, moves between disks, quotas, links and the tools. The
 //! simulation `tiered_features` has the cases that need a full disk or much time.
 
 use std::ops::Range;

@@ -134,7 +134,7 @@ impl Log {
         }
     }
 
-    /// Returns the answer of ListOffsets.
+    /// Returns the result of ListOffsets.
     pub(super) fn offset(&self, timestamp: i64) -> i64 {
         list_offset(self.leader, (TOPIC, 0), timestamp)
     }

@@ -24,7 +24,7 @@ use storage::remote::RemoteSegment;
 use self::log::Log;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// The number of records that are old enough to leave the disk. They fill sixteen remote segments.
+/// The number of records that are old enough to be offloaded. They fill sixteen remote segments.
 const HISTORY: i64 = 4_096;
 /// The end of the recent records that follow them. These are too few for a remote segment.
 const END: i64 = HISTORY + 64;

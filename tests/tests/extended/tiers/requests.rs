@@ -43,7 +43,7 @@ async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_not
     // Each step allows for the periodic listing of the backups.
     log.run("topic create idle -p 20 -c remote.storage.enable=true -c local.retention.ms=1");
     log.create_with_history("-p 1");
-    // The leader reads each remote segment back before its records leave the disk.
+    // The leader reads each remote segment back before its records are offloaded.
     assert_at_most([REMOTE_SEGMENTS, REMOTE_SEGMENTS, 1, 0], requests(&tiered), &mut counted);
     let remote_segments = folder.remote_segments();
     assert_eq!(

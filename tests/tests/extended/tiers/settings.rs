@@ -1,4 +1,4 @@
-//! The keys that decide whether records leave the disk.
+//! The settings that decide whether records are offloaded.
 
 use std::fs;
 

@@ -34,7 +34,7 @@ fn the_loss_of_a_separate_metadata_log_dir_can_be_accepted() {
     })
     .expect("a broker");
     for _ in 0..2 {
-        // In the second round, the setting names the previous dir, and does not cover its
+        // In the second iteration, the setting names the previous dir, and does not cover its
         // replacement.
         broker.stop().expect("a clean shutdown");
         accept_loss_of(&metadata_dir(broker.properties()), &mut broker);

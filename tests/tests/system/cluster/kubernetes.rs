@@ -95,7 +95,7 @@ fn evict_two_at_once(_: &Release, node: &Kubernetes) {
 
 fn scale_up_and_down(release: &Release, node: &Kubernetes) {
     let before = pod_ids(node);
-    // The second round finds the volume that the first one has left, and removes two brokers at
+    // The second iteration finds the volume that the first one has left, and removes two brokers at
     // once.
     for replicas in [4, 5] {
         node.shell(&format!("{UPGRADE} --set replicas={replicas}"));

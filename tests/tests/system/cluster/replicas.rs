@@ -106,7 +106,7 @@ async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicN
     until(client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
 }
 
-/// Previously, a missing folder was noticed only if a periodic checkpoint had listed it, which
+/// Previously, a missing directory was noticed only if a periodic checkpoint had listed it, which
 /// could take a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_whose_new_directory_was_deleted_does_not_become_leader() {

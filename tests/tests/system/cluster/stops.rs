@@ -10,7 +10,8 @@ use sapwood_tests::raw_client::{RawClient, frame, one_record};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Previously, the leader took records again once its successor was fenced, and then left silently.
+/// Previously, the leader accepted records again once its successor was fenced, and then left
+/// silently.
 #[test]
 fn a_leader_whose_successor_hangs_stays_sealed_and_logs_what_is_at_risk() {
     let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");

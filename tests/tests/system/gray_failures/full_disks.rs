@@ -52,7 +52,7 @@ fn a_group_drains_three_full_disks_and_writes_resume_after_a_trim() {
         machine.disk.fill(RESERVE + room).expect("little room is left");
     }
     let mut acknowledged = 0;
-    // Writes stop when two disks are full, so ballast fills the third. That takes two rounds,
+    // Writes stop when two disks are full, so ballast fills the third. That takes two passes,
     // because a broker that runs out of space releases what it has preallocated.
     for _ in 0..2 {
         acknowledged = ship(&probe, acknowledged);

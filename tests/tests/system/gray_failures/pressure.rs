@@ -1,5 +1,5 @@
-//! Real file systems under pressure: records go only if that is needed, and the trash yields to
-//! live topics.
+//! Real file systems under pressure: records are deleted only if necessary, and the trash is purged
+//! before live topics.
 
 use std::io::Write;
 use std::time::Duration;
@@ -38,7 +38,7 @@ fn a_foreign_file_on_one_follower_costs_no_record() {
     let is_under_pressure =
         || cluster.brokers[2].child().output().contains("a disk is under pressure").then_some(());
     wait::until("the pressure", LIMIT, is_under_pressure).expect("the broker notices");
-    // Two rounds of relief.
+    // Two passes of the disk pressure task.
     wait::pause(Duration::from_secs(7));
     run("topic undelete deleted");
     for topic in topics {

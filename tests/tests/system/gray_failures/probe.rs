@@ -1,4 +1,4 @@
-//! A client that remembers nothing: each request has a new connection, and a time limit.
+//! A stateless client: each request has a new connection, and a time limit.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

@@ -193,7 +193,7 @@ fn blockers_in_the_directories_are_found() {
     copy(&data.join("numbers-2"), &second.join("numbers-2"));
     let identity = format!("version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n");
     fs::write(second.join("meta.properties"), identity).expect("the file");
-    // Only root can give a file away. For any other user, the root directory is foreign.
+    // Only root can change a file's owner. For any other user, the root directory is foreign.
     if chown(second.join("numbers-2"), Some(54_321), None).is_err() {
         symlink("/", second.join("foreign")).expect("a link");
     }

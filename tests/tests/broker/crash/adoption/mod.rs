@@ -31,7 +31,7 @@ fn node_with(fixture: &str, home: &Path) -> Properties {
     fs::create_dir_all(home).expect("a directory");
     let mut properties = Properties::alone(home);
     copy(&fixture_path(fixture), &properties.log_dir());
-    // The fixtures do not get younger.
+    // The records of the fixtures age, and must not expire.
     properties.set("offsets.retention.minutes", "52560000");
     properties
 }

@@ -49,7 +49,7 @@ fn a_setting_that_was_changed_just_before_the_switch_is_copied() {
     for value in ["123456789", "-1"] {
         pair.source.run(&format!("topic alter orders -c retention.ms={value}"));
         if value != "-1" {
-            // The next periodic round is now ten seconds away.
+            // The next periodic comparison is now ten seconds away.
             pair.here.awaits("topic config list orders", value);
         }
     }
@@ -80,7 +80,7 @@ async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
     pair.here.awaits("topic offsets states -o json", ": 1");
     pair.broker.kill();
     producer.abort_transaction().await.expect("an abort");
-    // Kafka needs one round to remove the records, one to mark the marker, and one to remove it.
+    // Kafka needs one pass to remove the records, one to mark the marker, and one to remove it.
     for _ in 0..4 {
         let end = source
             .extent(&sapwood_tests::test_client::partition(&record("").topic, 0))

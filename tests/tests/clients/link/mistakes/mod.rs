@@ -1,4 +1,4 @@
-//! Steps off the documented path, with Apache Kafka as the source. Each file tests one rule of
+//! Operator mistakes, with Apache Kafka as the source. Each file tests one rule of
 //! `docs/decisions/links.md`.
 
 mod access;

@@ -1,4 +1,4 @@
-//! The things that a restored cluster has, and those that it lacks.
+//! The state that a restore keeps, and the state that it does not.
 
 use std::collections::BTreeMap;
 use std::fs;

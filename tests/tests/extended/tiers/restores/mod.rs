@@ -1,4 +1,4 @@
-//! `sapwood server restore`: a cluster comes back from its folder.
+//! `sapwood server restore`: a cluster is restored from a local directory.
 
 mod advice;
 mod contents;
