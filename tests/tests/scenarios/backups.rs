@@ -14,7 +14,7 @@ fn consistent_backups_restore_a_possible_state() {
 
 #[test]
 #[ignore = "soak tier"]
-fn a_seed_with_a_restore_gives_the_same_remote_segment_each_time() {
+fn a_seed_with_a_restore_gives_the_same_run_each_time() {
     assert_repeatable(0, Partial(Backups));
 }
 
@@ -38,7 +38,7 @@ fn damaged_objects_are_repaired_or_shown() {
 
 #[test]
 #[ignore = "soak tier"]
-fn five_thousand_seeds_pass_with_a_store_that_harms_objects() {
+fn five_thousand_seeds_pass_with_a_store_that_damages_objects() {
     let counts = check_seeds("damaged_objects", &(0..5_000), Partial(DamagedObjects));
     // Remote segments, incremental segments, backups, the only copy of some records, and the last
     // copy on a follower.

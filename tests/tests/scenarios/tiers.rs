@@ -13,7 +13,7 @@ fn tiered_logs_lose_no_record() {
 
 #[test]
 #[ignore = "soak tier"]
-fn a_seed_with_a_store_gives_the_same_remote_segment_each_time() {
+fn a_seed_with_a_store_gives_the_same_run_each_time() {
     for seed in 0..2 {
         assert_repeatable(seed, Partial(Tiers));
     }

@@ -76,7 +76,7 @@ fn test_of(by: By) -> &'static str {
         By::Registry => "registered_schemas",
         By::Queues => "queues_hand_out_work",
         By::Handovers => "planned_changes",
-        By::Cuts => "network_partitions_keep",
+        By::NetworkPartitions => "network_partitions_keep",
         By::DamagedObjects => "damaged_objects",
     }
 }
@@ -98,7 +98,7 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::Registry
         | By::Queues
         | By::Handovers
-        | By::Cuts
+        | By::NetworkPartitions
         | By::DamagedObjects => ["--workspace", "scenarios"],
     };
     let failing = |seeds: &str, switch: &str| {

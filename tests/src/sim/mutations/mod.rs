@@ -52,7 +52,7 @@ pub enum By {
     /// Planned changes of leader.
     Handovers,
     /// Network partitions.
-    Cuts,
+    NetworkPartitions,
     /// A store that loses, empties and corrupts objects.
     DamagedObjects,
 }

@@ -64,7 +64,7 @@ pub enum PartialFailure {
     /// Leaders change as planned, while shippers write without idempotence.
     Handovers,
     /// Some links between the nodes fail, while clients reach all of them.
-    Cuts,
+    NetworkPartitions,
     /// The store loses, empties and corrupts objects.
     DamagedObjects,
     /// The store has 1.2 million objects, is far away, and fails now and then.
@@ -88,7 +88,7 @@ impl PartialFailure {
             Self::Registry => registry::CASES,
             Self::Queues => queues::CASES,
             Self::Handovers => handovers::CASES,
-            Self::Cuts => network_partitions::CASES,
+            Self::NetworkPartitions => network_partitions::CASES,
             Self::DamagedObjects => objects::CASES,
             Self::LargeStore => 1,
         };
@@ -112,7 +112,7 @@ impl PartialFailure {
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
             Self::Queues => "a queue hands out work as its guide says",
             Self::Handovers => "a planned change of leader loses and doubles nothing",
-            Self::Cuts => {
+            Self::NetworkPartitions => {
                 "a network partition keeps no client from a working leader, and costs few records"
             }
             Self::DamagedObjects => {
@@ -149,7 +149,9 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
             PartialFailure::Registry => Box::pin(registry::run(&mut harness, case)).await,
             PartialFailure::Queues => Box::pin(queues::run(&mut harness, case)).await,
             PartialFailure::Handovers => Box::pin(handovers::run(&mut harness, case)).await,
-            PartialFailure::Cuts => Box::pin(network_partitions::run(&mut harness, case)).await,
+            PartialFailure::NetworkPartitions => {
+                Box::pin(network_partitions::run(&mut harness, case)).await
+            }
             PartialFailure::DamagedObjects => Box::pin(objects::run(&mut harness, case)).await,
             PartialFailure::LargeStore => Box::pin(large_store::run(&mut harness)).await,
             PartialFailure::TieredFeatures => {

@@ -56,8 +56,7 @@ fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
 }
 
 #[tokio::test]
-async fn an_old_cluster_that_returns_and_the_restored_one_garbage_collection_nothing_until_a_discard()
- {
+async fn an_old_cluster_that_returns_and_the_restored_one_collect_no_garbage_until_a_discard() {
     let folder = Folder::create();
     let mut old = Tiered::with_local_retention(&folder);
     old.await_backup();
