@@ -28,7 +28,8 @@
 //! 2. [`Log::open_journaled`](crate::log::Log::open_journaled) writes the entries of one log back
 //!    into its segments, syncs them, and revokes the log's id, so that they are never applied
 //!    again. The log's ordinary recovery follows. If entries may be missing, the log is marked as
-//!    [suspect](crate::log::Log::suspect_from).
+//!    [suspect](crate::log::Log::suspect_from), so that the broker compares it with the other
+//!    replicas before it leads.
 //! 3. [`Journal::discard`] removes the old journal once all logs are open. Until then, the journal
 //!    accepts no appends. After another crash, these steps are simply repeated.
 

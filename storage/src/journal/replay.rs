@@ -5,6 +5,12 @@
 //! ([`Replay::read`]), and then applied to each partition before that is opened
 //! ([`Replay::apply`]). The log's own recovery follows, and derives the indexes, the leader epochs
 //! and the state of the producers from the batches.
+//!
+//! An intact journal restores every record that it has made durable, and no truncated one:
+//!
+//! - An entry begins where the durable bytes of its log end, so the entries leave no hole.
+//! - The tail passes an entry only after its segment has been synced.
+//! - A log syncs its segments and revokes its [id](LogId) before it changes any of their bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -32,7 +38,8 @@ pub(super) struct Replay {
     /// The entries of each log, the oldest first. No list is empty.
     logs: BTreeMap<LogId, Vec<Entry>>,
     /// The evidence that entries may be missing. A torn last block is no damage: it was never
-    /// acknowledged.
+    /// acknowledged. Damage to the newest blocks looks the same, so the writer adds an empty block
+    /// when appends pause.
     pub(super) damage: Option<String>,
     /// The topics with entries whose id no directory has. Only a log without an id needs them.
     unclaimed_topics: OnceLock<BTreeSet<TopicId>>,
@@ -110,7 +117,7 @@ impl Replay {
     }
 
     /// Restores the segments in a partition's directory, and revokes the log's id, because recovery
-    /// may rewrite them. Recovery makes that durable.
+    /// may rewrite them. The revocation becomes durable when recovery syncs the directory.
     pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let mut base_offsets = BTreeSet::new();

@@ -16,7 +16,8 @@ pub(super) struct Journaling {
     pub(super) topic: TopicId,
     /// The id whose file is durable. Without one, appends need a flush.
     pub(super) id: Option<LogId>,
-    /// The id that the next flush creates if the log has none. `None` if the log has no journal.
+    /// The id that the next flush creates if the log has none. A revocation may have renamed the
+    /// file to this id already. `None` if the log has no journal.
     pub(super) next_id: Option<LogId>,
     /// The segment and the position at which the durable bytes end. Only a flush moves on to
     /// another segment, so the name of this one and all earlier segments are on disk.

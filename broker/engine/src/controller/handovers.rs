@@ -65,7 +65,8 @@ pub(super) fn is_needed(
     if topic.is_internal() {
         return false;
     }
-    // A leader in a worse condition cannot let a follower catch up, so it is replaced at once.
+    // A leader in a worse condition than `Full` is unreachable, unverified or has failed. No
+    // follower can catch up with it, so it is replaced at once.
     let condition = partition.leader.and_then(|leader| draft.condition(leader, key));
     condition.is_some_and(|condition| condition <= Condition::Full)
 }
@@ -148,8 +149,8 @@ pub(super) fn complete(request: &CompleteHandovers, draft: &mut Draft) -> Result
     Ok(())
 }
 
-/// Returns the replica that takes over, or `None` if the leader should stay because none has all of
-/// its records.
+/// Returns the replica that takes over, or `None` if the leader should stay: the successor can no
+/// longer lead, or no suitable follower has caught up.
 fn next_leader(
     key: PartitionKey,
     partition: &Partition,

@@ -139,7 +139,8 @@ fn better_replica(key: PartitionKey, partition: &Partition, draft: &Draft) -> Op
     };
     let in_sync = best_of(&partition.isr);
     if in_sync.is_none() && leader_condition == Condition::ShuttingDown {
-        // An eligible replica would be elected next, so let it catch up first.
+        // An eligible replica would be elected next, so let it catch up first. It counts as caught
+        // up only once it has rejoined the ISR; otherwise it takes over at the time limit.
         return best_of(&partition.eligible);
     }
     in_sync

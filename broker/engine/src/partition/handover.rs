@@ -11,15 +11,16 @@
 //!
 //! A seal lasts for one partition epoch. The controller moves the leadership only in that epoch, so
 //! the leader appends nothing that its successor would lack. Any later epoch either makes this
-//! broker a follower, or ends the seal.
+//! broker a follower, or ends the seal. Only [`Partition::unseal`] ends it earlier, and gives up
+//! that guarantee.
 
 use protocol::ids::NodeId;
 
 use super::{Partition, Role, Waiter, Watch};
 
 impl<W: Waiter> Partition<W> {
-    /// Refuses the records of producers from now on. Returns false, and changes nothing, unless
-    /// this broker leads in this partition epoch.
+    /// Refuses the records of producers and the markers of transaction coordinators from now on.
+    /// Returns false, and changes nothing, unless this broker leads in this partition epoch.
     pub fn seal(&mut self, partition_epoch: i32) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         if leader.replicas.partition_epoch() != partition_epoch {

@@ -1,9 +1,10 @@
 //! The backup coordinator: the live broker with the lowest id takes the backups, deletes the
 //! expired ones, and starts the garbage collections.
 //!
-//! There is no election, so two brokers may briefly both have the role. That is harmless: each
-//! writes an incremental series of its own, and a garbage collection stops if the other broker has
-//! committed a backup generation in between.
+//! There is no election, so two brokers may briefly both have the role. Each writes an incremental
+//! series of its own, and a garbage collection stops if the other broker has committed a backup
+//! generation since this broker's last one. It does not notice an unfinished backup of the other
+//! broker with an earlier generation.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -128,7 +129,8 @@ impl BackupCoordinator {
             Box::pin(self.back_up(&mut *series.lock().await, listing)).await?;
             self.next_backup_at = now + config.remote.backup_interval;
             // The listing lacks the new backup. So the previous one stays for another backup
-            // generation, until all brokers know the new one.
+            // generation. A broker whose metadata lags takes the new one for foreign, and would
+            // stop its uploads if it saw no own backup.
             self.delete_expired(listing).await;
         }
         Ok(())

@@ -1,9 +1,9 @@
 //! Backup generations and incremental series.
 //!
-//! Each backup and each garbage collection commits a backup generation to the metadata. That has
-//! two purposes. Like a read barrier, it gives this broker an image with everything that was
-//! committed before. Like a fencing token, its number shows whether another backup coordinator has
-//! been active since the previous one.
+//! Each attempt at a backup commits a backup generation to the metadata, and so does a garbage
+//! collection before it deletes anything. That has two purposes. Like a read barrier, it gives this
+//! broker an image with everything that was committed before. Like a fencing token, its number
+//! shows whether another backup coordinator has been active since the previous one.
 
 use std::sync::Arc;
 

@@ -14,9 +14,11 @@
 //! 3. Report the damage, which is whatever is needed and has no intact object.
 //! 4. While the backup coordinator takes no backup, list the backups again, and add the new ones to
 //!    the live set. A cluster that was restored meanwhile shows up here before it needs an object.
-//! 5. Commit a backup generation, which ends all other incremental series. Its image comes after
-//!    step 2, so it knows every leader and incremental series that has written a candidate. Stop if
-//!    a backup is foreign, or another incremental series has had a backup generation.
+//! 5. Commit a backup generation, which ends all other incremental series: their backup
+//!    coordinators see the gap in the numbers at their next generation, and begin new series. The
+//!    generation's image comes after step 2, so it knows every leader and incremental series that
+//!    has written a candidate. Stop if a backup is foreign, or another incremental series has had a
+//!    backup generation.
 //! 6. Delete the candidates that neither that image, nor a backup, nor the current incremental
 //!    series needs.
 //!
@@ -24,7 +26,8 @@
 //!
 //! - A leader can commit a remote segment only in the leader epoch in which it has uploaded it.
 //!   Step 6 spares those that a current leader may still commit.
-//! - A later backup is taken from the image of step 5, or from a newer one. If it has gaps, it
+//! - A backup that begins later is taken from the image of step 5, or from a newer one, because
+//!   each broker first waits until its metadata has the last backup generation. If it has gaps, it
 //!   fills them from a backup in the live set.
 //! - An incremental series that has ended never continues.
 //! - A restore that begins after step 4 reads a backup in the live set, or a later one.
@@ -62,7 +65,8 @@ use crate::logs::remote::damage::{Integrity, ObjectName};
 /// find the others.
 const CANDIDATES_MAX: usize = 100_000;
 
-/// The number of attempts at steps 4 and 5. A backup would wait for a retry within them.
+/// The number of attempts at steps 4 and 5. They are repeated as a whole, because backups wait
+/// during them, and would also wait for the retries of single requests.
 const ATTEMPTS: usize = 10;
 
 /// The pause between two of those attempts.

@@ -18,8 +18,8 @@ use crate::logs::remote::bucket::Bucket;
 /// each node of a second cluster.
 const RECENT: usize = 15;
 
-/// The most backups that are kept: those of four months. The metadata remembers more incremental
-/// series, so an own backup does not become foreign.
+/// The most incremental series of which a backup is kept: those of four months. The metadata
+/// remembers more incremental series, so an own backup does not become foreign.
 const KEPT_MAX: usize = 3_000;
 
 /// The backups with their sizes, oldest first. Objects with other names are left out.
@@ -109,17 +109,19 @@ impl Listing {
         names
     }
 
-    /// Returns whether a backup is listed, and none has a later backup generation. After a later
-    /// one, this cluster must show that it is alive: a copy of its disks treats all earlier backups
-    /// as its own.
+    /// Returns whether a backup is listed, and none has a later backup generation. A later one may
+    /// come from a cluster that was started from a copy of this one's disks. That cluster treats
+    /// the earlier backups as its own, so only a new backup stops its garbage collection.
     pub(super) fn ends_with(&self, name: &BackupName) -> bool {
         self.0.contains_key(name)
             && self.0.keys().all(|other| other.backup_generation <= name.backup_generation)
     }
 
     /// Returns whether a backup may be written. It declares the bucket to be the right one, so a
-    /// cluster that has remote segments must already have a backup there. That of a copy of its
-    /// disks counts too: the copy may have expired the others, and must stop collecting garbage.
+    /// cluster that has remote segments must already have a backup there. A foreign backup with the
+    /// same cluster id counts too. It comes from a cluster that was started from a copy of this
+    /// one's disks, which may have deleted all own backups, and stops collecting garbage only when
+    /// it sees a new one.
     pub(super) fn allows_backup(&self, image: &Image) -> bool {
         self.has_own(image.remote())
             || self.0.keys().any(|name| image.cluster_id() == Some(&name.cluster_id))
@@ -134,10 +136,10 @@ impl Listing {
     /// Returns the own backups that are no longer kept, newest first. `date` is `None` while the
     /// clock cannot be trusted.
     ///
-    /// The newest one and the newest consistent one always stay. For `keep`, so do the [`RECENT`]
-    /// ones, and the last consistent one of each incremental series. That one also stays until
-    /// `series_min` later incremental series have ended, which takes as long whatever the clock
-    /// says.
+    /// The newest one and the newest undamaged consistent one always stay. The [`RECENT`] ones stay
+    /// until they are older than `keep`. The last consistent one of each incremental series stays
+    /// for `keep` after that series has ended. It also stays until `series_min` later series have
+    /// ended, so that a clock that jumps ahead cannot expire it early.
     pub(super) fn expired(
         &self,
         remote: &Remote,

@@ -2,7 +2,9 @@
 //! commits while its snapshot is taken.
 //!
 //! A hold delays commits, which makes that likely. Only the comparison of two [`QuiescentState`]s
-//! makes it safe.
+//! makes it safe. Aborts need no delay, because a restore aborts all open transactions anyway.
+//! Commit markers that no coordinator of this cluster writes, such as those that a link copies, are
+//! neither delayed nor detected.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -52,7 +54,8 @@ struct QuiescentState {
     /// The term. A broker may begin a second one in the same leader epoch.
     coordinator: Weak<Running>,
     epoch: LeaderEpoch,
-    /// The number of the machine within the term, and its number of commits.
+    /// The number of times that the term has loaded its state machine, and the number of commits of
+    /// the current machine. A reload replaces the second counter, so both must be compared.
     counts: (u64, u64),
 }
 

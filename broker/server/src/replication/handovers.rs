@@ -17,7 +17,9 @@
 //!
 //! Either decision raises the partition epoch, and a seal lasts for only one partition epoch. The
 //! request is a compare-and-swap on that epoch, so it is safe to repeat, and a delayed copy cannot
-//! move a partition that has accepted records again.
+//! move a partition that has accepted records in a later epoch. The exception is a leader that no
+//! controller answers: it [ends the seal](Handover::suspend) within the epoch, so a delayed request
+//! can then lose records that were written with `acks=1`.
 //!
 //! The metadata is the only durable state. This task keeps just the times at which its waits began.
 
@@ -36,7 +38,8 @@ use tracing::warn;
 use super::Replication;
 use crate::logs::hosted::{HostedPartition, Key};
 
-/// The maximum number of partitions that are sealed at once. Their producers wait for all of them.
+/// The maximum number of sealed partitions that wait for their successors at once, because their
+/// producers wait for all of them.
 const SEALED_MAX: usize = 1_000;
 
 /// The maximum number of partitions for which a stopping broker logs the unreplicated offsets.

@@ -12,7 +12,7 @@ use crate::metadata::{Image, Record, Topic};
 
 type Key = (TopicId, PartitionIndex);
 
-/// The part of a backup that one broker has captured.
+/// One broker's snapshot, which is its part of a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BrokerReport {
     /// The partitions that it leads, unless they are behind.
@@ -20,10 +20,10 @@ pub struct BrokerReport {
     /// Its group and share coordinators.
     pub coordinators: Vec<CoordinatorBackup>,
     /// The partitions and the epochs of its transaction coordinators in which no commit was in
-    /// progress during the capture.
+    /// progress during the snapshot.
     pub idle_txn_coordinators: Vec<(PartitionIndex, LeaderEpoch)>,
-    /// The transactions that were open in its undeleted partitions, and whose markers no
-    /// coordinator waits for.
+    /// The transactions that are still open in partitions that have returned from the trash. No
+    /// coordinator waits for their markers, so `idle_txn_coordinators` does not cover them.
     pub awaiting_markers: Vec<(Key, ProducerId)>,
     /// All incremental segments that it has written in this incremental series.
     pub incremental_segments: Vec<IncrementalSegmentName>,
@@ -44,7 +44,7 @@ pub struct Assembly {
 }
 
 impl Assembly {
-    /// Combines reports with an image that was committed after they were captured. A report counts
+    /// Combines reports with an image that was committed after their snapshots. A report counts
     /// only if the image shows its leader epoch, because a deposed leader lacks records.
     /// `is_backed_up` returns whether the new records of a topic are uploaded.
     pub fn new(
@@ -143,7 +143,7 @@ impl Assembly {
         backup
     }
 
-    /// Checks that no transaction was committed during the capture. Otherwise some partitions may
+    /// Checks that no transaction was committed during the snapshot. Otherwise some partitions may
     /// have its marker, and others not.
     fn check_commits(&mut self, topic: &Topic, reported: &Reported) {
         for (index, partition) in topic.numbered() {
@@ -157,8 +157,9 @@ impl Assembly {
         }
     }
 
-    /// A commit is complete once the history of an undeleted topic has its marker. The leader
-    /// writes that marker later.
+    /// Checks that no partition still lacks a commit marker that it has missed while it was in the
+    /// trash. The metadata keeps such a marker in the topic's history, and the commit completes
+    /// without it. The leader writes it only after the topic has returned.
     fn check_missed_markers(&mut self, image: &Image, awaiting_markers: &[(Key, ProducerId)]) {
         for &((id, index), producer) in awaiting_markers {
             let lacks_commit = image

@@ -35,8 +35,8 @@ pub enum BackupKind {
     /// It may have a part of a transaction, and some partitions or groups may be older than the
     /// others.
     Inconsistent,
-    /// It has each transaction completely or not at all, and all records that its groups have
-    /// committed.
+    /// It has each transaction completely or not at all, and the records up to its groups'
+    /// committed offsets.
     Consistent,
 }
 

@@ -90,7 +90,8 @@ impl Partitions {
         if remote.start < offsets.start {
             remote.apply(&remote.admit(RemoteUpdate::start_at(offsets.start)));
         }
-        // The high watermark of a new leader may lie before committed records.
+        // The backup extends to the log end, including records that are not replicated yet, because
+        // the high watermark of a new leader may lie before committed records.
         let end = offsets.end;
         let last_stable = offsets.last_stable;
         if !is_backed_up {

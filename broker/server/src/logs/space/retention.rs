@@ -36,6 +36,7 @@ pub(in crate::logs) async fn manage_space(
         partitions.run_pass(move |partitions| partitions.release_preallocated_space(log_dir)).await;
     }
     // A full follower can delete records only after its leader has, so a full disk anywhere counts.
+    // The metadata shows such a broker as `read_only`, like an unreachable one.
     let is_scarce = is_full || partitions.image().brokers().active().any(|other| other.read_only);
     if is_scarce || is_wanted {
         let free = move |partitions: &Partitions| {
