@@ -134,8 +134,8 @@ impl Loader<'_> {
         let mut report = Recovery::default();
         let (writer_state, end) =
             self.scan(&mut segments, first, recovery_point, &mut epochs, &mut report)?;
-        // The process may have ended between the creation of a segment and the sync of its name. A
-        // replay of the journal also relies on this sync, for the revocation of the log's id.
+        // This sync has two purposes. A replay of the journal may have revoked the log's id.
+        // The process may have ended between the creation of a segment and the sync of its name.
         self.files.disk().sync_dir(self.dir)?;
         let newest = segments.pop().expect("the last scanned segment remains");
         let active = Writer::new(newest.segment, self.config.limits(), writer_state);
