@@ -43,7 +43,7 @@ pub(crate) fn missing_store() -> Problem {
 fn check_url(url: &str) -> Result<(), &'static str> {
     match split_url(url)? {
         ("file", "", path) if !path.is_empty() => Ok(()),
-        ("file", ..) => Err("a folder needs an absolute path"),
+        ("file", ..) => Err("a directory needs an absolute path"),
         ("s3" | "gs" | "az", "", _) => Err("it names no bucket"),
         ("s3" | "gs" | "az", bucket, _) if bucket.contains(':') => {
             Err("it names a server, which belongs in remote.store.endpoint")

@@ -34,7 +34,7 @@ inherited_keys! {
     /// The age below which no record is deleted for space, in milliseconds: neither for
     /// `retention.bytes` or `retention.topic.bytes`, nor for a disk under pressure. Older records
     /// may be deleted for such a disk (`log.dir.usage.max.percent`) before `retention.ms` ends.
-    /// With −1, a disk never costs the topic a record. Sapwood-specific.
+    /// With −1, no record of the topic is deleted for a disk. Sapwood-specific.
     retention_min_ms: i64 = "retention.min.ms", at_least(-1), from("log.retention.min.ms", |broker| broker.log.retention_min_ms);
     /// If true, the topic cannot be deleted until this key is removed. Sapwood-specific.
     deletion_protection: bool = "deletion.protection", Check::Any, fixed("false");

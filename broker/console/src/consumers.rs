@@ -93,7 +93,8 @@ pub(crate) async fn groups(
     listed.dedup_by(|a, b| a.group == b.group);
     if listed.len() > GROUPS_MAX {
         let all = listed.len();
-        cluster_query.note(format!("Only the first {GROUPS_MAX} of {all} groups are included."));
+        cluster_query
+            .add_note(format!("Only the first {GROUPS_MAX} of {all} groups are included."));
         listed.truncate(GROUPS_MAX);
     }
     let requests = listed.iter().map(|one| describe(cluster_query, &one.group)).collect();

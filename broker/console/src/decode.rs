@@ -237,7 +237,7 @@ pub(crate) async fn registered(
 ) -> Option<schemas::Decoder> {
     let decoder = cluster_query.schemas.decoder_for(records, user, LOOKUP_TIME).await;
     if decoder.is_none() {
-        cluster_query.note(TOO_SLOW.into());
+        cluster_query.add_note(TOO_SLOW.into());
     }
     decoder
 }

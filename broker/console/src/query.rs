@@ -1,7 +1,7 @@
 //! A cluster query: the requests that one page sends to the cluster, within a common deadline.
 //!
 //! A query first finds out which brokers answer, and then asks only those. A request that fails or
-//! takes too long leaves a note, which the page shows above the data that did arrive.
+//! takes too long adds a note, which the page shows above the data that did arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -81,7 +81,7 @@ impl ClusterQuery {
                 Err(_) if !view.brokers.contains_key(id) => "is down".to_owned(),
                 Err(error) => format!("does not answer ({error})"),
             };
-            cluster_query.note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
+            cluster_query.add_note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
         }
         Ok(cluster_query)
     }
@@ -132,7 +132,7 @@ impl ClusterQuery {
 
     /// Like [`Self::call`], but adds a note about a failure.
     pub(crate) async fn get<T>(&self, step: impl Future<Output = Result<T, Error>>) -> Option<T> {
-        self.call(step).await.inspect_err(|error| self.note(sentence(error))).ok()
+        self.call(step).await.inspect_err(|error| self.add_note(sentence(error))).ok()
     }
 
     /// Runs requests concurrently, as one step. Returns the results of those that succeed in time,
@@ -145,7 +145,7 @@ impl ClusterQuery {
         let mut pending = stream::iter(requests).buffer_unordered(CONCURRENT_MAX);
         let step = async {
             while let Some(answer) = pending.next().await {
-                answers.extend(answer.inspect_err(|error| self.note(sentence(error))));
+                answers.extend(answer.inspect_err(|error| self.add_note(sentence(error))));
             }
             Ok(())
         };
@@ -205,7 +205,7 @@ impl ClusterQuery {
         for (of, listed) in self.get_all(requests).await.into_iter().flatten() {
             match listed {
                 Ok(listed) => offsets.extend([(of, listed.offset)]),
-                Err(error) => self.note(sentence(&error)),
+                Err(error) => self.add_note(sentence(&error)),
             }
         }
         offsets
@@ -238,18 +238,22 @@ impl ClusterQuery {
                 Some(Some(leader)) if self.reachable.contains(&leader) => {
                     led.entry(leader).or_default().push(of.clone());
                 }
-                Some(None) => self.note(format!("Some partitions of {} have no leader.", of.topic)),
+                Some(None) => {
+                    self.add_note(format!("Some partitions of {} have no leader.", of.topic))
+                }
                 _ => {}
             }
         }
         led
     }
 
-    /// Leaves a note if some of the coordinators that store their state in `topic` have no broker.
+    /// Adds a note if some of the coordinators that store their state in `topic` have no broker.
     pub(crate) fn check_coordinators(&self, topic: &str) {
         let Some(known) = self.image.topic(topic) else { return };
         if known.partitions.iter().any(|one| one.leader.is_none()) {
-            self.note(format!("Some coordinators are missing: {topic} has offline partitions."));
+            self.add_note(format!(
+                "Some coordinators are missing: {topic} has offline partitions."
+            ));
         }
     }
 
@@ -258,7 +262,7 @@ impl ClusterQuery {
         self.notes.lock().is_empty()
     }
 
-    pub(crate) fn note(&self, note: String) {
+    pub(crate) fn add_note(&self, note: String) {
         let note = if self.is_redacted { "Some records cannot be read.".to_owned() } else { note };
         let mut notes = self.notes.lock();
         if notes.len() < NOTES_MAX && !notes.contains(&note) {

@@ -115,8 +115,8 @@ impl ClusterSnapshot {
             Some(Member { has_timed_out, ..Member::new(registered, status, answer.into_answer()) })
         });
         let voters = quorum.voters.iter().map(|voter| {
-            let is_unheard = voter.heard_ago().is_none_or(|ago| ago > VOTER_SILENCE_MAX);
-            (voter.id, is_unheard && controller.is_some_and(|active| active != voter.id))
+            let is_silent = voter.heard_ago().is_none_or(|ago| ago > VOTER_SILENCE_MAX);
+            (voter.id, is_silent && controller.is_some_and(|active| active != voter.id))
         });
         let mut snapshot = Self {
             here: broker.node_id(),

@@ -32,9 +32,9 @@ pub(crate) fn hex_dump(data: &[u8], chars_max: usize) -> String {
     let mut text = String::new();
     for (line, bytes) in data.chunks(16).enumerate().take(chars_max / 50) {
         let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        let letter = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { '.' };
-        let letters: String = bytes.iter().map(letter).collect();
-        let _ = writeln!(text, "{:04x}  {:47}  {letters}", line * 16, digits.join(" "));
+        let printable = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { '.' };
+        let ascii: String = bytes.iter().map(printable).collect();
+        let _ = writeln!(text, "{:04x}  {:47}  {ascii}", line * 16, digits.join(" "));
     }
     text
 }

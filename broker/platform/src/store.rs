@@ -1,4 +1,4 @@
-//! An object store: a bucket of a cloud, a folder, or that of a simulation.
+//! An object store: a bucket of a cloud, a directory, or that of a simulation.
 
 use std::fmt;
 use std::ops::Range;

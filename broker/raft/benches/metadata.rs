@@ -20,7 +20,7 @@ use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use platform::{Clock, Platform, Random};
 use protocol::ids::{NodeId, TopicId};
-use sapwood_raft::{Deps, Lane, Member, RaftHost, RaftOptions, Transport};
+use sapwood_raft::{Deps, Member, MessageClass, RaftHost, RaftOptions, Transport};
 use storage::dir::DirectoryId;
 use storage::disk::AnyDisk;
 use tokio::task::JoinHandle;
@@ -37,13 +37,13 @@ const LIMIT: Duration = Duration::from_secs(600);
 /// The controllers by port. All of them run in this process.
 type Hosts = Arc<Mutex<BTreeMap<u16, Arc<RaftHost>>>>;
 
-struct Wires(Hosts);
+struct InProcessTransport(Hosts);
 
-impl Transport for Wires {
+impl Transport for InProcessTransport {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
-        _: Lane,
+        _: MessageClass,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let host = to.first().and_then(|at| self.0.lock().get(&at.port).cloned());
@@ -73,7 +73,7 @@ fn directory(id: i32) -> DirectoryId {
 
 async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
     let log_dir = home.join(id.to_string());
-    std::fs::create_dir_all(&log_dir).expect("a folder");
+    std::fs::create_dir_all(&log_dir).expect("a directory");
     let member = |id: i32| {
         let endpoints = vec![endpoint(id)];
         (
@@ -82,7 +82,7 @@ async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
         )
     };
     let options = RaftOptions {
-        founders: CONTROLLERS.map(member).into(),
+        initial_voters: CONTROLLERS.map(member).into(),
         endpoints: vec![endpoint(id)],
         ..RaftOptions::alone(log_dir, directory(id), NodeId(id))
     };
@@ -90,7 +90,7 @@ async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
         controller: Arc::new(controller::Options::default()),
         rules: Arc::new(AnyConfig),
         platform: Platform::system(),
-        transport: Arc::new(Wires(Arc::clone(hosts))),
+        transport: Arc::new(InProcessTransport(Arc::clone(hosts))),
     };
     let host = RaftHost::open(AnyDisk::OS, options, deps).await.expect("the log opens");
     hosts.lock().insert(endpoint(id).port, Arc::clone(&host));

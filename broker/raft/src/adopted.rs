@@ -1,5 +1,5 @@
 //! Adopted metadata: the image that `sapwood server adopt` has read from Apache Kafka, until a
-//! cluster is founded with it.
+//! cluster is created with it.
 //!
 //! ```text
 //! __cluster_metadata-0/adopted
@@ -14,14 +14,14 @@
 //!
 //! Each node adopts its own copy of Kafka's log, and the copies may end at different offsets. As in
 //! a Raft election, the voter with the greatest [`LogEnd`] in a majority has everything that Kafka
-//! committed, so it founds the cluster ([`super::discovery`]).
+//! committed, so it creates the cluster ([`super::discovery`]).
 //!
-//! The founder installs its image as a snapshot, as if Kafka's last leader had sent it. The image
+//! That voter installs its image as a snapshot, as if Kafka's last leader had sent it. The image
 //! and the first membership therefore become durable together, terms and indexes continue Kafka's
 //! epochs and offsets, and the other nodes receive the image like any other snapshot.
 //!
 //! `sapwood server restore` writes the same file. All its nodes have the same image, so any
-//! restored controller may found the cluster.
+//! restored controller may create the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -41,7 +41,7 @@ const FILE_NAME: &str = "adopted";
 const MAGIC: u32 = u32::from_be_bytes(*b"SWAD");
 const VERSION: u8 = 0;
 
-/// The metadata read from Apache Kafka or from a backup, kept until a cluster is founded with it.
+/// The metadata read from Apache Kafka or from a backup, kept until a cluster is created with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Adopted {
     /// The end of this node's copy of Kafka's metadata log.
@@ -67,7 +67,7 @@ structs! {
 
 impl Adopted {
     /// Returns the metadata of a restore. It has an end, so a controller that was not restored
-    /// leaves the founding to one that was.
+    /// leaves the creation of the cluster to one that was.
     pub fn restored(image: Image) -> Self {
         Self { end: LogEnd { epoch: LeaderEpoch(1), offset: Offset(1) }, voters: Vec::new(), image }
     }
@@ -120,7 +120,7 @@ impl Adopted {
         ))
     }
 
-    /// Returns the snapshot that founds a cluster with these voters, and the vote to install it
+    /// Returns the snapshot that creates a cluster with these voters, and the vote to install it
     /// with.
     pub(crate) fn first_snapshot(
         &self,
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_power_cut_during_the_founding_never_leaves_an_empty_cluster() {
+    async fn a_power_cut_during_cluster_creation_never_leaves_an_empty_cluster() {
         for cut in 0..40 {
             let disk = MemDisk::new();
             make_log_dir(&disk);

@@ -35,7 +35,7 @@ pub(crate) struct Components {
     pub(crate) confirmations: Confirmations,
     pub(crate) stale_disk: Arc<StaleDiskCheck>,
     /// The initial voters for an empty log; empty if this node waits to join a cluster.
-    pub(crate) founders: BTreeMap<DirectoryId, Member>,
+    pub(crate) initial_voters: BTreeMap<DirectoryId, Member>,
     /// The metadata with which this node would create a cluster.
     pub(crate) adopted: Option<Arc<Adopted>>,
     /// The number of bytes that the journal keeps preallocated.
@@ -52,7 +52,7 @@ impl Components {
         let unresponsive = self.stale_disk.run().await?;
         // Discovery waits for the signal, and may create a cluster if it finds the log empty. So
         // the first entry must be written before it.
-        begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
+        begin(&self.raft, &self.initial_voters, self.adopted.as_deref()).await?;
         is_participating.send_replace(true);
         let stale_disk = Arc::clone(&self.stale_disk);
         Ok(async move { stale_disk.retry_unresponsive(unresponsive).await }.boxed())
@@ -63,7 +63,7 @@ impl Components {
 /// without waiting for an election timeout.
 async fn begin(
     raft: &Raft,
-    founders: &BTreeMap<DirectoryId, Member>,
+    initial_voters: &BTreeMap<DirectoryId, Member>,
     adopted: Option<&Adopted>,
 ) -> Result<(), String> {
     let is_initialized = raft.is_initialized().await.map_err(error_text)?;
@@ -74,8 +74,8 @@ async fn begin(
         if raft.voter_ids().eq([me]) {
             raft.trigger().elect(false).await.map_err(error_text)?;
         }
-    } else if !founders.is_empty() {
-        initialize(raft, founders.clone(), adopted).await?;
+    } else if !initial_voters.is_empty() {
+        initialize(raft, initial_voters.clone(), adopted).await?;
     }
     Ok(())
 }

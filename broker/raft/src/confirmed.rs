@@ -156,13 +156,13 @@ mod tests {
         assert_eq!(known.members, expected);
 
         let disk = MemDisk::new();
-        let folder = Path::new("/");
-        assert!(ConfirmedStates::read(&disk.any(), folder).expect("no file").members.is_empty());
+        let dir = Path::new("/");
+        assert!(ConfirmedStates::read(&disk.any(), dir).expect("no file").members.is_empty());
         let text = known.to_text() + "damaged\n";
-        write_file(&disk.any(), &folder.join(CONFIRMED_FILE), text.as_bytes())
+        write_file(&disk.any(), &dir.join(CONFIRMED_FILE), text.as_bytes())
             .expect("the disk works");
         assert_eq!(
-            ConfirmedStates::read(&disk.any(), folder).expect("the file exists").members,
+            ConfirmedStates::read(&disk.any(), dir).expect("the file exists").members,
             expected
         );
     }

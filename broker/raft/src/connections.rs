@@ -1,4 +1,4 @@
-//! Long-lived connections to other controllers, one for each [`Lane`] (class of messages).
+//! Long-lived connections to other controllers, one for each [`MessageClass`].
 //!
 //! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a
 //! controller listener can distinguish them from requests that clients send there by mistake.
@@ -24,7 +24,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-use super::network::{Lane, Transport};
+use super::network::{MessageClass, Transport};
 
 /// The API key of messages between controllers: "SW", far above all of Kafka's.
 pub const RAFT_API: i16 = i16::from_be_bytes(*b"SW");
@@ -47,7 +47,7 @@ const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 pub struct ControllerConnections {
     connector: Arc<dyn Connector>,
     options: ConnectionOptions,
-    open: Arc<Mutex<BTreeMap<(Address, Lane), OpenConnection>>>,
+    open: Arc<Mutex<BTreeMap<(Address, MessageClass), OpenConnection>>>,
 }
 
 /// An open connection.
@@ -73,8 +73,13 @@ impl ControllerConnections {
         Self { connector, options, open: Arc::default() }
     }
 
-    async fn exchange(&self, to: Address, lane: Lane, message: Vec<u8>) -> io::Result<Vec<u8>> {
-        let key = (to, lane);
+    async fn exchange(
+        &self,
+        to: Address,
+        class: MessageClass,
+        message: Vec<u8>,
+    ) -> io::Result<Vec<u8>> {
+        let key = (to, class);
         let known = self.open.lock().get(&key).map(|open| open.connection.clone());
         let connection = match known.filter(|connection| !connection.needs_replacement()) {
             Some(connection) => connection,
@@ -94,7 +99,7 @@ impl ControllerConnections {
         }
     }
 
-    async fn connect(&self, key: &(Address, Lane)) -> io::Result<Connection> {
+    async fn connect(&self, key: &(Address, MessageClass)) -> io::Result<Connection> {
         let refused = |why: String| io::Error::new(io::ErrorKind::ConnectionRefused, why);
         let address = &key.0;
         let limit = self.options.connect_timeout;
@@ -126,7 +131,7 @@ impl ControllerConnections {
 /// as unresponsive.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
-    key: &'a (Address, Lane),
+    key: &'a (Address, MessageClass),
     sent_at: Instant,
     is_answered: bool,
 }
@@ -152,7 +157,7 @@ impl Transport for ControllerConnections {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
-        lane: Lane,
+        class: MessageClass,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let connections = self.clone();
@@ -163,7 +168,7 @@ impl Transport for ControllerConnections {
                 return Err(io::Error::new(io::ErrorKind::ConnectionRefused, why));
             };
             let address = Address::new(&*endpoint.host, endpoint.port);
-            connections.exchange(address, lane, message).await
+            connections.exchange(address, class, message).await
         }
         .boxed()
     }

@@ -19,7 +19,7 @@ use tracing::warn;
 use super::commit::transfer_leadership;
 use super::failure_detector::FailureDetector;
 use super::message::{Message, Submit};
-use super::network::Lane;
+use super::network::MessageClass;
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::start::ELECTION_MS;
 use super::state_machine::Raft;
@@ -80,7 +80,7 @@ impl Contact {
     /// Returns whether this leader may extend the sessions of brokers. One that is about to resign
     /// must not, or their leases would outlast the sessions that its successor counts.
     pub(crate) fn may_confirm(&self, quorum: &QuorumInfo, session: Duration) -> bool {
-        quorum.is_followed() && !self.lacks_majority_for(quorum, 2 * session / CHECKS)
+        quorum.has_majority() && !self.lacks_majority_for(quorum, 2 * session / CHECKS)
     }
 
     /// Returns whether the voters that have reached this leader within this time are a majority
@@ -136,7 +136,7 @@ impl Contact {
             let brokers =
                 images.borrow().brokers().active().filter(|broker| broker.id != node).count();
             let mut pause = session / CHECKS;
-            if quorum.leader != Some(node) || !quorum.is_followed() {
+            if quorum.leader != Some(node) || !quorum.has_majority() {
                 self.reset();
             } else if self.is_lost(&quorum, brokers, session) {
                 warn!("other nodes cannot reach this controller's listener; handing over");
@@ -151,7 +151,7 @@ impl Contact {
             let call_and_pause = async {
                 if let Some(leader) = quorum.leading().filter(|leader| leader.id != node) {
                     let message = Message::Describe.encode(Some(leader.directory_id), node);
-                    let call = transport.call(&leader.endpoints, Lane::Urgent, message);
+                    let call = transport.call(&leader.endpoints, MessageClass::Urgent, message);
                     drop(timeout(session / 6, call).await);
                 }
                 sleep(pause).await;

@@ -32,7 +32,7 @@ use super::discovery_step::{DiscoveryStep, next_step};
 use super::host::RaftHost;
 use super::membership::LIVENESS_TIMEOUT;
 use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
-use super::network::Lane;
+use super::network::MessageClass;
 use super::start_error::StartError;
 use super::types::Member;
 
@@ -83,13 +83,13 @@ impl RaftHost {
         let mut veto = Some(veto).filter(|_| self.local.adopted().is_none());
         loop {
             match next_step(&me, self.local.adopted(), options, &answers) {
-                DiscoveryStep::Create(founders) => {
+                DiscoveryStep::Create(initial_voters) => {
                     if let Some(veto) = veto.take()
                         && let Some(why) = veto.await
                     {
                         return Err(StartError::NotCreated(why));
                     }
-                    self.local.initialize(founders).await.map_err(StartError::Failed)?;
+                    self.local.initialize(initial_voters).await.map_err(StartError::Failed)?;
                 }
                 DiscoveryStep::Join(members) => {
                     log_if_new(&mut last_logged, self.request_join(&me, options, members).await)
@@ -201,7 +201,7 @@ impl RaftHost {
             if tried.contains(&at) {
                 continue;
             }
-            match self.call_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
+            match self.call_at(&at, MessageClass::Requests, message, JOIN_WAIT_MAX).await {
                 Ok(Response::Redirect(leader)) => next.push_front(leader.into()),
                 Ok(answer) => return Ok(answer),
                 Err(why) => refusals.push(format!("{}: {why}", address(&at))),
@@ -218,7 +218,10 @@ impl RaftHost {
             return Ok(me);
         }
         let message = Message::Introduce(me);
-        match self.call_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
+        match self
+            .call_at(&named.endpoints, MessageClass::Requests, &message, ANSWER_WAIT_MAX)
+            .await?
+        {
             Response::Introduced(introduction) => Ok(introduction),
             _ => Err("unexpected response".into()),
         }
@@ -227,11 +230,11 @@ impl RaftHost {
     async fn call_at(
         &self,
         at: &Arc<[Endpoint]>,
-        lane: Lane,
+        class: MessageClass,
         message: &Message,
         wait: Duration,
     ) -> Result<Response, String> {
-        let call = self.transport.call(at, lane, message.encode(None, self.node));
+        let call = self.transport.call(at, class, message.encode(None, self.node));
         let answer = timeout(wait, call).await.map_err(|_| "no response".to_owned())?;
         decode_answer(&answer.map_err(|error| error.to_string())?)
     }
@@ -285,7 +288,10 @@ impl RaftHost {
         let mut answered = None;
         loop {
             let fetch = Fetch { directory_id: me, answered: answered.take() };
-            match self.call_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+            match self
+                .call_at(&at, MessageClass::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX)
+                .await
+            {
                 Ok(Response::Fetched(Some(RelayedMessage { number, bytes }))) => {
                     answered =
                         Some(RelayedMessage { number, bytes: self.local.receive(bytes).await });

@@ -39,9 +39,9 @@ pub(crate) fn next_step(
 ) -> DiscoveryStep {
     let mut missing = Vec::new();
     let mut members = Vec::new();
-    let mut founders = BTreeMap::new();
+    let mut initial_voters = BTreeMap::new();
     if let Some(named) = options.controllers.iter().find(|named| named.id == Some(me.node_id)) {
-        founders.insert(me.directory_id, founder(me, named));
+        initial_voters.insert(me.directory_id, initial_voter(me, named));
     }
     for (named, answer) in answers {
         let at = address(&named.endpoints);
@@ -61,7 +61,7 @@ pub(crate) fn next_step(
         if other.has_log && other.directory_id != me.directory_id {
             members.push(Arc::clone(&named.endpoints));
         }
-        founders.insert(other.directory_id, founder(other, named));
+        initial_voters.insert(other.directory_id, initial_voter(other, named));
     }
     if !members.is_empty() {
         return DiscoveryStep::Join(members);
@@ -69,14 +69,14 @@ pub(crate) fn next_step(
     if !missing.is_empty() {
         return wait_for(&missing.join(", "), options);
     }
-    if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
+    if !options.may_bootstrap || !initial_voters.contains_key(&me.directory_id) {
         return DiscoveryStep::Wait(
             "none of the configured controllers belongs to a cluster yet".into(),
         );
     }
     let others = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
     let all: Vec<&NodeInfo> = others.chain([me]).collect();
-    choose_creator(me, adopted, &all, founders)
+    choose_creator(me, adopted, &all, initial_voters)
 }
 
 /// Chooses the controller that creates the cluster: the one with the most recent adopted log, or
@@ -85,7 +85,7 @@ fn choose_creator(
     me: &NodeInfo,
     adopted: Option<&Adopted>,
     all: &[&NodeInfo],
-    founders: BTreeMap<DirectoryId, Member>,
+    initial_voters: BTreeMap<DirectoryId, Member>,
 ) -> DiscoveryStep {
     let creator = all.iter().max_by_key(|one| (one.adopted, Reverse(one.node_id)));
     let creator = creator.map_or(me.node_id, |one| one.node_id);
@@ -94,7 +94,7 @@ fn choose_creator(
             "all controllers are up; node {creator} creates the cluster"
         ));
     }
-    if founders.values().filter(|member| member.node_id == creator).count() > 1 {
+    if initial_voters.values().filter(|member| member.node_id == creator).count() > 1 {
         return DiscoveryStep::Refuse(format!(
             "two controllers have node.id {creator}; give each controller its own node.id"
         ));
@@ -103,7 +103,7 @@ fn choose_creator(
     let adopters: Vec<NodeId> = adopters.map(|one| one.node_id).collect();
     match adopted.map(|adopted| adopted.check_majority(&adopters)) {
         Some(Err(why)) => DiscoveryStep::Refuse(why),
-        Some(Ok(())) | None => DiscoveryStep::Create(founders),
+        Some(Ok(())) | None => DiscoveryStep::Create(initial_voters),
     }
 }
 
@@ -134,7 +134,7 @@ fn contradiction(
 
 /// Returns a controller's entry in the first membership. The address of a controller with a
 /// configured id comes from the configuration.
-fn founder(introduction: &NodeInfo, named: &ConfiguredController) -> Member {
+fn initial_voter(introduction: &NodeInfo, named: &ConfiguredController) -> Member {
     let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
     let endpoints =
         if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };

@@ -27,10 +27,10 @@ use super::types::{Batch, Entry, LogId, Member, Membership, StoredMembership, Vo
 const DIR: &str = "/log";
 
 /// Like `one_of_each`, but without the removal records.
-fn one_of_each_that_stays() -> Vec<Record> {
-    let takes_away =
+fn one_of_each_without_removals() -> Vec<Record> {
+    let is_removal =
         |record: &Record| matches!(record, Record::RemoveBroker(_) | Record::RemoveTopic(_));
-    one_of_each().into_iter().filter(|record| !takes_away(record)).collect()
+    one_of_each().into_iter().filter(|record| !is_removal(record)).collect()
 }
 
 fn me() -> DirectoryId {
@@ -60,13 +60,13 @@ fn membership() -> Membership {
 
 fn records() -> EntryPayload<Batch, DirectoryId, Member> {
     let mut records = Vec::new();
-    framing::encode(&known_to_the_first(one_of_each()), MetadataVersion::FIRST, &mut records);
+    framing::encode(&without_newer_records(one_of_each()), MetadataVersion::FIRST, &mut records);
     EntryPayload::Normal(Batch { records: records.into() })
 }
 
 /// Drops the records that the first level does not allow: credentials, ACLs, quotas and delegation
 /// tokens.
-fn known_to_the_first(records: Vec<Record>) -> Vec<Record> {
+fn without_newer_records(records: Vec<Record>) -> Vec<Record> {
     let is_newer = |record: &Record| {
         matches!(
             record,
@@ -80,16 +80,16 @@ fn known_to_the_first(records: Vec<Record>) -> Vec<Record> {
 }
 
 /// Returns the content of a fixture, and checks that this release writes the same bytes.
-fn held(name: &str, written: &[u8]) -> Vec<u8> {
+fn fixture(name: &str, written: &[u8]) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/metadata-30").join(name);
     if std::env::var_os("SAPWOOD_REGENERATE").is_some() && !path.exists() {
-        let folder = path.parent().expect("the path has a parent");
-        std::fs::create_dir_all(folder).expect("the directory can be created");
+        let dir = path.parent().expect("the path has a parent");
+        std::fs::create_dir_all(dir).expect("the directory can be created");
         std::fs::write(&path, written).expect("the fixture can be written");
     }
-    let held = std::fs::read(&path).expect("the fixture exists");
-    assert!(held == written, "the format of {name} has changed: this requires a new version");
-    held
+    let fixture = std::fs::read(&path).expect("the fixture exists");
+    assert!(fixture == written, "the format of {name} has changed: this requires a new version");
+    fixture
 }
 
 fn disk_with(files: &[(&str, Vec<u8>)]) -> MemDisk {
@@ -127,7 +127,7 @@ fn a_journal_of_the_first_release_is_readable() {
     }
     let written = read_file(&disk.any(), &Path::new(DIR).join(name)).expect("the file exists");
 
-    let disk = disk_with(&[(name, held(name, &written))]);
+    let disk = disk_with(&[(name, fixture(name, &written))]);
     let (_, contents) = Journal::open(disk.any(), Path::new(DIR), small).expect("it is readable");
     let expected = Contents {
         vote: Some(Vote::new_committed(3, me())),
@@ -143,9 +143,9 @@ fn a_snapshot_of_the_first_release_is_readable() {
     let state = AppliedState {
         last_applied: Some(at(2)),
         membership: StoredMembership::new(Some(at(0)), membership()),
-        image: Image::default().apply(&known_to_the_first(one_of_each_that_stays())),
+        image: Image::default().apply(&without_newer_records(one_of_each_without_removals())),
     };
-    let disk = disk_with(&[(name, held(name, &state.encode()))]);
+    let disk = disk_with(&[(name, fixture(name, &state.encode()))]);
     let (_, found) = Snapshots::open(disk.any(), Path::new(DIR)).expect("it is readable");
     assert_eq!(found, Some(state));
 }
@@ -161,7 +161,7 @@ fn a_log_dir_of_the_first_release_keeps_its_owner_and_siblings() {
     record_siblings(&[&dir], path, None).expect("the disk works");
     let file = |name| {
         let written = read_file(&disk.any(), &path.join(name)).expect("the file exists");
-        (name, held(name, &written))
+        (name, fixture(name, &written))
     };
     let disk = disk_with(&["meta.properties", SIBLINGS_FILE_NAME].map(file));
 

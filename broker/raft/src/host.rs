@@ -18,7 +18,7 @@ use super::clocks::{ClockComparison, ClockReading, Clocks};
 use super::failure_detector::FailureDetector;
 use super::inbox::ControllerInbox;
 use super::message::{Message, Response, Submit, Submitted};
-use super::network::{Lane, Transport};
+use super::network::{MessageClass, Transport};
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::LocalMember;
 use super::start::ELECTION_MS;
@@ -105,16 +105,16 @@ impl RaftHost {
         request: Request,
         wait: Duration,
     ) -> Result<Reply, SubmitError> {
-        let lane = match request {
-            Request::Heartbeat(_) => Lane::Urgent,
-            _ => Lane::Requests,
+        let class = match request {
+            Request::Heartbeat(_) => MessageClass::Urgent,
+            _ => MessageClass::Requests,
         };
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
         let message = Message::Submit(Submit { request, wait_ms })
             .encode(Some(leader.directory_id), self.node);
         let answer = tokio::select! {
             biased;
-            answer = self.transport.call(&leader.endpoints, lane, message) => answer,
+            answer = self.transport.call(&leader.endpoints, class, message) => answer,
             () = self.replaced(leader.id) => return Err(SubmitError::Interrupted),
         };
         let answer = match answer {
@@ -218,7 +218,7 @@ impl RaftHost {
             return here;
         };
         let message = Message::Describe.encode(Some(leader.directory_id), self.node);
-        let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
+        let answer = self.transport.call(&leader.endpoints, MessageClass::Requests, message);
         let Ok(Ok(answer)) = timeout(DESCRIBE_WAIT, answer).await else { return here };
         match Response::decode(&answer) {
             Ok(Response::Described(there)) => there,
@@ -289,7 +289,7 @@ impl RaftHost {
         let sent_at = clock.now();
         let reading = ClockReading { node: self.node, wall_ms: sent_at.wall.get() };
         let message = Message::CompareClocks(reading).encode(Some(leader.directory_id), self.node);
-        let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
+        let answer = self.transport.call(&leader.endpoints, MessageClass::Requests, message);
         let answer =
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match answer.map(|answer| Response::decode(&answer)) {

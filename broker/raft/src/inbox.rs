@@ -32,7 +32,7 @@ impl ControllerInbox {
         request: Request,
         wait: Duration,
     ) -> Result<Reply, SubmitError> {
-        let way = match request {
+        let queue = match request {
             Request::Heartbeat(_) => &self.heartbeats,
             _ => &self.submissions,
         };
@@ -40,7 +40,7 @@ impl ControllerInbox {
         let (reply_to, answer) = oneshot::channel();
         let submission = Submission { request, deadline, reply_to };
         let reply = async {
-            way.send(submission).await.map_err(|_| SubmitError::Stopped)?;
+            queue.send(submission).await.map_err(|_| SubmitError::Stopped)?;
             answer.await.unwrap_or(Err(SubmitError::Stopped))
         };
         timeout(wait, reply).await.unwrap_or(Err(SubmitError::TimedOut))

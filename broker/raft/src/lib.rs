@@ -38,6 +38,8 @@ mod addresses;
 mod adopted;
 mod clocks;
 mod cluster_check;
+#[cfg(test)]
+mod cluster_creation_tests;
 mod commit;
 mod components;
 mod configured;
@@ -52,8 +54,6 @@ mod failure_detector;
 #[cfg(test)]
 mod fixtures;
 mod format;
-#[cfg(test)]
-mod founding_tests;
 mod host;
 mod inbox;
 mod journal;
@@ -92,7 +92,7 @@ pub use connections::{ControllerConnections, RAFT_API};
 pub use engine::controller::SubmitError;
 pub use host::RaftHost;
 pub use message::QuorumRole;
-pub use network::{Lane, NoTransport, Transport};
+pub use network::{MessageClass, NoTransport, Transport};
 pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
 pub use quorum::{CHECK_QUORUM_TIMEOUT, QuorumInfo, ReplicaInfo};
 pub use start::has_log;

@@ -33,9 +33,9 @@ use super::snapshot::{Snapshot, SnapshotBytes};
 use super::types::{DurableState, LogId, Member, Types, Vote};
 use super::writer::Writer;
 
-/// A class of messages to a node. Messages in different lanes do not wait for each other.
+/// A class of messages to a node. Messages of different classes do not wait for each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Lane {
+pub enum MessageClass {
     /// Votes and heartbeats.
     Urgent,
     /// Entries, which are answered when they are on disk.
@@ -56,7 +56,7 @@ pub trait Transport: Send + Sync + 'static {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
-        lane: Lane,
+        class: MessageClass,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>>;
 
@@ -73,7 +73,7 @@ impl Transport for NoTransport {
     fn call(
         &self,
         _: &Arc<[Endpoint]>,
-        _: Lane,
+        _: MessageClass,
         _: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let why = "this controller has no connections to others";
@@ -112,8 +112,9 @@ pub(crate) struct Network {
 /// The connection to one member.
 pub(crate) struct Peer {
     to: DirectoryId,
-    /// The lane for `Append` messages: [`Lane::Log`], or [`Lane::Urgent`] for heartbeats.
-    lane: Lane,
+    /// The class for `Append` messages: [`MessageClass::Log`], or [`MessageClass::Urgent`] for
+    /// heartbeats.
+    class: MessageClass,
     /// The last state of this node's disk that was reported to the member.
     reported: Option<DurableState>,
     network: Network,
@@ -124,11 +125,11 @@ impl RaftNetworkFactory<Types> for Network {
 
     async fn new_client(&mut self, to: DirectoryId, member: &Member) -> Peer {
         self.addresses.learn(to, member);
-        Peer { to, lane: Lane::Log, reported: None, network: self.clone() }
+        Peer { to, class: MessageClass::Log, reported: None, network: self.clone() }
     }
 
     async fn new_heartbeat_client(&mut self, to: DirectoryId, member: &Member) -> Peer {
-        Peer { lane: Lane::Urgent, ..self.new_client(to, member).await }
+        Peer { class: MessageClass::Urgent, ..self.new_client(to, member).await }
     }
 }
 
@@ -138,14 +139,14 @@ impl Peer {
         message: &Message,
         wait: Duration,
     ) -> Result<Response, Unreachable<Types>> {
-        let lane = match message {
+        let class = match message {
             Message::Vote(_)
             | Message::PreVote(_)
             | Message::TransferLeader(_)
-            | Message::Confirm(_) => Lane::Urgent,
-            Message::Append(_) => self.lane,
-            Message::SnapshotChunk(_) => Lane::Bulk,
-            _ => Lane::Requests,
+            | Message::Confirm(_) => MessageClass::Urgent,
+            Message::Append(_) => self.class,
+            Message::SnapshotChunk(_) => MessageClass::Bulk,
+            _ => MessageClass::Requests,
         };
         let Network { node, addresses, mailboxes, transport, .. } = &self.network;
         // The member may have moved since the last message.
@@ -154,7 +155,7 @@ impl Peer {
         let call = if endpoints.is_empty() {
             mailboxes.send(self.to, message).boxed()
         } else {
-            transport.call(&endpoints, lane, message)
+            transport.call(&endpoints, class, message)
         };
         let answer = match timeout(wait, call).await {
             Ok(Ok(bytes)) => Response::decode(&bytes).map_err(|error| error.to_string()),
@@ -171,7 +172,7 @@ impl Peer {
     /// Reports the state of this node's disk along with a heartbeat. Returns the last state that
     /// the member has received.
     async fn confirm(&self, wait: Duration) -> Option<DurableState> {
-        let synced = self.network.writer.synced().filter(|_| self.lane == Lane::Urgent);
+        let synced = self.network.writer.synced().filter(|_| self.class == MessageClass::Urgent);
         let Some(confirmed) = synced.filter(|_| synced != self.reported) else {
             return self.reported;
         };

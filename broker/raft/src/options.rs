@@ -30,7 +30,7 @@ pub struct RaftOptions {
     pub cluster_id: Option<Arc<str>>,
     /// The initial voters of a new cluster, including this node. If empty, this node creates no
     /// cluster, and waits until it has joined an existing cluster. Ignored if there is a log.
-    pub founders: BTreeMap<DirectoryId, Member>,
+    pub initial_voters: BTreeMap<DirectoryId, Member>,
     /// The metadata that this node has adopted from Apache Kafka or a backup. If this node creates
     /// the cluster, it begins with that.
     pub adopted: Option<Arc<Adopted>>,
@@ -54,7 +54,7 @@ impl RaftOptions {
             directory_id,
             node_id,
             cluster_id: None,
-            founders: BTreeMap::from([(
+            initial_voters: BTreeMap::from([(
                 directory_id,
                 Member { node_id, endpoints: Vec::new(), features: KNOWN_FEATURES.to_vec() },
             )]),

@@ -96,7 +96,7 @@ impl QuorumInfo {
     /// Returns the state to report to others. Omits a leader without a majority: it cannot decide
     /// anything, and may have been replaced.
     pub(crate) fn reported_by(mut self, node: NodeId) -> Self {
-        if self.leader == Some(node) && !self.is_followed() {
+        if self.leader == Some(node) && !self.has_majority() {
             self.leader = None;
         }
         self
@@ -104,7 +104,7 @@ impl QuorumInfo {
 
     /// Returns whether a majority of voters has recently responded to this node. Meaningful only on
     /// the leader.
-    pub(crate) fn is_followed(&self) -> bool {
+    pub(crate) fn has_majority(&self) -> bool {
         self.responsive_voters() * 2 > self.voters.len()
     }
 

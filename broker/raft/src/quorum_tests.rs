@@ -57,7 +57,7 @@ impl Transport for SimulatedTransport {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
-        _: Lane,
+        _: MessageClass,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let from = self.0;
@@ -120,8 +120,8 @@ impl Quorum {
         self.open_with(id, &MEMBERS, endpoints(id)).await;
     }
 
-    /// Opens the log of a controller with these initial voters (`founders`) and endpoints.
-    async fn open_with(&mut self, id: i32, founders: &[i32], endpoints_here: Vec<Endpoint>) {
+    /// Opens the log of a controller with these initial voters and endpoints.
+    async fn open_with(&mut self, id: i32, initial_voters: &[i32], endpoints_here: Vec<Endpoint>) {
         let member = |id: &i32| {
             let member = Member {
                 node_id: NodeId(*id),
@@ -131,10 +131,10 @@ impl Quorum {
             (directory(*id as u128), member)
         };
         let options = RaftOptions {
-            founders: founders.iter().map(member).collect(),
+            initial_voters: initial_voters.iter().map(member).collect(),
             snapshot_bytes: 2_000,
             endpoints: endpoints_here,
-            controllers: founders.iter().map(|id| endpoints(*id).into()).collect(),
+            controllers: initial_voters.iter().map(|id| endpoints(*id).into()).collect(),
             ..RaftOptions::alone("/log", directory(id as u128), NodeId(id))
         };
         make_log_dir(self.disks.entry(id).or_default());
@@ -265,10 +265,10 @@ async fn three_controllers_agree_and_continue_without_one() {
     }
 }
 
-/// Discovery starts when a node participates. Previously, it could find the log of a founder still
-/// empty, and found a second cluster with the controllers at the bootstrap addresses.
+/// Discovery starts when a node participates. Previously, it could find the log of an initial voter
+/// still empty, and create a second cluster with the controllers at the bootstrap addresses.
 #[tokio::test(start_paused = true)]
-async fn a_founder_is_a_member_before_it_participates() {
+async fn an_initial_voter_is_a_member_before_it_participates() {
     let mut quorum = Quorum::new(0);
     quorum.open(1).await;
     let host = Arc::clone(&quorum.hosts()[0]);

@@ -168,8 +168,9 @@ impl LocalMember for Receiver {
             let leader = self.raft.metrics().borrow().vote;
             // Simulate the request that the leader would have sent during a clean shutdown.
             let request = TransferLeaderRequest::new(leader, self.me, None);
-            let stands = self.raft.handle_transfer_leader(request).await.map_err(error_text)?;
-            stands.map_err(error_text)
+            let transferred =
+                self.raft.handle_transfer_leader(request).await.map_err(error_text)?;
+            transferred.map_err(error_text)
         }
         .boxed()
     }
@@ -178,8 +179,8 @@ impl LocalMember for Receiver {
         async move {
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
-            // The image is read first. Otherwise, a founder could report no log at all, and another
-            // node would create a cluster too.
+            // The image is read first. Otherwise, the creator of a cluster could report no log, and
+            // another node would create a cluster too.
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
             Ok(NodeInfo {
@@ -282,8 +283,8 @@ impl Receiver {
                 Response::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }
             Message::TransferLeader(request) => {
-                let stands = raft.handle_transfer_leader(request).await.map_err(error_text)?;
-                stands.map(|()| Response::Campaigning).map_err(error_text)?
+                let transferred = raft.handle_transfer_leader(request).await.map_err(error_text)?;
+                transferred.map(|()| Response::Campaigning).map_err(error_text)?
             }
         })
     }

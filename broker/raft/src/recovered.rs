@@ -149,7 +149,7 @@ fn may_be_ours(membership: &Membership, options: &RaftOptions) -> bool {
     match membership.get_node(&options.directory_id) {
         Some(me) => me.node_id == options.node_id,
         None => {
-            options.founders.is_empty()
+            options.initial_voters.is_empty()
                 && !membership.nodes().any(|(_, member)| member.node_id == options.node_id)
         }
     }

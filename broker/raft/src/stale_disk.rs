@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 
 use super::addresses::Addresses;
 use super::message::{LastKnownState, Message, Response};
-use super::network::{Lane, Transport};
+use super::network::{MessageClass, Transport};
 use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
 use super::types::{DurableState, Membership};
 use super::writer::{CONFIRMED_FILE, Writer};
@@ -116,7 +116,8 @@ impl StaleDiskCheck {
 
     async fn call(&self, at: &Arc<[Endpoint]>) -> Option<Response> {
         let message = Message::GetConfirmedState(self.directory.0).encode(None, self.node);
-        let answer = timeout(ANSWER_WAIT_MAX, self.transport.call(at, Lane::Urgent, message));
+        let answer =
+            timeout(ANSWER_WAIT_MAX, self.transport.call(at, MessageClass::Urgent, message));
         Response::decode(&answer.await.ok()?.ok()?).ok()
     }
 

@@ -191,7 +191,7 @@ pub(crate) async fn open(
         mailboxes,
         confirmations,
         stale_disk: Arc::new(stale_disk),
-        founders: options.founders.clone(),
+        initial_voters: options.initial_voters.clone(),
         adopted: options.adopted.clone(),
         headroom: JournalOptions::default().headroom_bytes,
     };
@@ -228,10 +228,10 @@ fn config() -> Config {
 
 impl RaftOptions {
     fn check(&self) -> Result<(), StartError> {
-        if self.founders.is_empty() {
+        if self.initial_voters.is_empty() {
             return Ok(());
         }
-        if !self.founders.contains_key(&self.directory_id) {
+        if !self.initial_voters.contains_key(&self.directory_id) {
             return Err(StartError::NotAVoter(self.node_id));
         }
         // Without discovery, this node knows no adopted log but its own.

@@ -121,7 +121,7 @@ async fn on_a_full_disk_topics_can_be_deleted_but_not_created() {
     assert_eq!(refused, Some(SubmitError::NoSpace));
     assert!(SubmitError::NoSpace.code().is_retriable());
     let request = DeleteTopics { topics: vec![TopicRef::Name("logs".into())] };
-    let deleted = host.submit(request).await.expect("there is room for deletions");
+    let deleted = host.submit(request).await.expect("there is space for deletions");
     assert!(deleted[0].is_ok());
     disk.set_capacity(None);
     host.submit(create("more")).await.expect("there is space")[0].clone().expect("new");

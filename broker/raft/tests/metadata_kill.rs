@@ -27,7 +27,7 @@ fn nothing_acknowledged_is_missing_after_twenty_kills() {
     if let Ok(dir) = std::env::var(VICTIM_DIR) {
         return live(PathBuf::from(dir));
     }
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let mut acknowledged = BTreeSet::new();
     for round in 0..20 {
         let mut victim = Victim::start(dir.path());

@@ -69,8 +69,9 @@ impl<'a> TopicCreator<'a> {
         let image = self.node.image();
         let Some(topic) = image.topic(name) else { return true };
         let topics = self.partitions.registry.topics();
-        let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node.id));
-        mine.map(|(index, _)| index).all(|index| {
+        let led_here =
+            topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node.id));
+        led_here.map(|(index, _)| index).all(|index| {
             let hosted = topics.by_id(topic.id).and_then(|hosted| hosted.partition(index));
             hosted.is_some_and(|hosted| hosted.lock_briefly().is_ok_and(|it| it.leader().is_ok()))
         })

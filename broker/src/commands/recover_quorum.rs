@@ -1,5 +1,4 @@
-//! `sapwood server recover-quorum`: the last resort after a majority of the controllers is lost for
-//! good.
+//! `sapwood server recover-quorum`: the last resort after the permanent loss of most controllers.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -22,7 +21,7 @@ use crate::process::start::StartArguments;
 /// The time after which a controller that accepts no connection counts as stopped.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Make a stopped controller the only voter, after a majority of the controllers is lost for good
+/// Make a stopped controller the only voter, after the permanent loss of most controllers
 ///
 /// Use this only if the disks of the lost nodes cannot be brought back. Changes and records that
 /// only they had are lost. The command supports clusters of up to three nodes that are all

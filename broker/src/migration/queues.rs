@@ -12,7 +12,7 @@ use engine::machine::Machine;
 use engine::metadata::Image;
 use engine::share::{Coordinator, Record, ShareConfig};
 use protocol::ids::TopicName;
-use storage::dir::Folder;
+use storage::dir::Subdir;
 use storage::disk::{AnyDisk, Disk};
 
 use super::groups::GroupKeys;
@@ -34,7 +34,7 @@ pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<
     let mut archiving = BTreeSet::new();
     let mut scan = |dir: &Path| {
         for entry in AnyDisk::OS.list(dir)?.into_iter().filter(|entry| entry.is_dir) {
-            let Some(Folder::Partition(id)) = Folder::parse(&entry.name) else { continue };
+            let Some(Subdir::Partition(id)) = Subdir::parse(&entry.name) else { continue };
             let path = dir.join(entry.name);
             if id.topic.as_str() == TopicName::CONSUMER_OFFSETS && level < GROUPS_LEVEL {
                 let mut keys = GroupKeys::default();

@@ -15,8 +15,8 @@ use raft::{Adopted, StoppedLog};
 use server::logs::dirs::metadata_dir;
 use storage::compact::swap;
 use storage::dir::{
-    self, AdoptionStage, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR,
-    Owner,
+    self, AdoptionStage, ClusterId, DirectoryId, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner,
+    Subdir,
 };
 use storage::disk::{AnyDisk, AnyFile, Disk};
 use storage::log::remove_incomplete_indexes;
@@ -103,7 +103,7 @@ impl Release {
     ) -> Result<(), Failure> {
         // Every check precedes the first change, so a refusal leaves the node as it was.
         for path in &node.paths {
-            check_folders(path)?;
+            check_subdirs(path)?;
         }
         let image = log.replay().map_err(unreadable)?;
         let export = Export::new(&image, voters(config, log)?, target)
@@ -226,7 +226,7 @@ impl StoppedNode {
             return Err(Failure::failed(format!(
                 "the log dir that was last at {path} is not in log.dirs, and Kafka would start its partitions empty"
             ))
-            .advise("add it to log.dirs. If it is lost for good, start the node once with log.dirs.lost"));
+            .advise("add it to log.dirs. If it is permanently lost, start the node once with log.dirs.lost"));
         }
         Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), locks })
     }
@@ -277,7 +277,7 @@ impl StoppedNode {
         let mut removed = 0;
         for dir in &self.log_dirs {
             let is_partition =
-                |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
+                |name: &str| matches!(Subdir::parse(name), Some(Subdir::Partition(_)));
             let entries = AnyDisk::OS.list(&dir.path).map_err(unreadable)?;
             for entry in entries.iter().filter(|entry| entry.is_dir && is_partition(&entry.name)) {
                 let path = dir.path.join(&entry.name);
@@ -317,21 +317,21 @@ fn read_dir(path: &Path, config: &BrokerConfig) -> Result<KafkaDir, Failure> {
 }
 
 /// Refuses the directories in a log dir that Kafka cannot take over.
-fn check_folders(log_dir: &Path) -> Result<(), Failure> {
+fn check_subdirs(log_dir: &Path) -> Result<(), Failure> {
     for entry in AnyDisk::OS.list(log_dir).map_err(unreadable)?.iter().filter(|entry| entry.is_dir)
     {
         let path = log_dir.join(&entry.name);
-        let (problem, advice) = match Folder::parse(&entry.name) {
-            Some(Folder::Partition(_))
+        let (problem, advice) = match Subdir::parse(&entry.name) {
+            Some(Subdir::Partition(_))
                 if swap::is_unfinished(&AnyDisk::OS, &path).map_err(unreadable)? =>
             {
                 ("has an interrupted compaction", "start the node, and stop it cleanly")
             }
-            Some(Folder::Future(_)) => (
+            Some(Subdir::Future(_)) => (
                 "is an unfinished move between log directories",
                 "start the node, and stop it when the move has finished",
             ),
-            Some(Folder::Trash(_)) => (
+            Some(Subdir::Trash(_)) => (
                 "belongs to a purged topic",
                 "remove it, or start the node and stop it a few seconds later",
             ),

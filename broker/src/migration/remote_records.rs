@@ -11,7 +11,7 @@ use engine::link::list;
 use engine::metadata::Image;
 use protocol::ids::TopicName;
 use storage::checkpoint::Checkpoint;
-use storage::dir::Folder;
+use storage::dir::Subdir;
 use storage::disk::{AnyDisk, Disk};
 
 use super::segment::Segment;
@@ -53,7 +53,7 @@ fn topics_with_remote_only_records(dir: &Path, image: &Image) -> io::Result<BTre
     }
     let starts = Checkpoint::LogStart.read(&AnyDisk::OS, dir).map_err(io::Error::other)?;
     for entry in AnyDisk::OS.list(dir)?.into_iter().filter(|entry| entry.is_dir) {
-        let Some(Folder::Partition(id)) = Folder::parse(&entry.name) else { continue };
+        let Some(Subdir::Partition(id)) = Subdir::parse(&entry.name) else { continue };
         let topic = image.topic(&id.topic);
         let remote = topic.and_then(|topic| image.remote().log((topic.id, id.partition)));
         let Some(remote) = remote.filter(|remote| remote.may_have_history()) else { continue };

@@ -1,11 +1,11 @@
-//! The object store at `remote.store.url`: a bucket of a cloud, or a folder.
+//! The object store at `remote.store.url`: a bucket of a cloud, or a directory.
 //!
 //! Only this crate uses the library `object_store`. The binary passes the store to the server,
 //! which knows only the trait [`Store`].
 
 mod cloud;
+mod directory;
 mod failure;
-mod folder;
 mod location;
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use config::BrokerConfig;
 use platform::Store;
 
 use self::cloud::{Cloud, Detached};
-use self::folder::Folder;
+use self::directory::DirectoryStore;
 use self::location::Location;
 
 /// Returns the store at `remote.store.url`, if that is set.
@@ -28,13 +28,13 @@ pub fn open(config: &BrokerConfig) -> Result<Option<Arc<dyn Store>>, OpenError> 
         Location::Bucket(bucket) => {
             Arc::new(Detached::new(Arc::new(Cloud::open(bucket, config)?))?)
         }
-        Location::Folder(_) if remote.store_encryption.is_some() => {
+        Location::Directory(_) if remote.store_encryption.is_some() => {
             return Err(OpenError::new(
-                "remote.store.encryption does not apply to a folder: remove the key, and encrypt \
+                "remote.store.encryption does not apply to a directory: remove the key, and encrypt \
                  the file system instead",
             ));
         }
-        Location::Folder(root) => Arc::new(Folder::new(root, remote.store_read_only)),
+        Location::Directory(root) => Arc::new(DirectoryStore::new(root, remote.store_read_only)),
     };
     Ok(Some(store))
 }

@@ -11,7 +11,7 @@ use crate::OpenError;
 #[derive(Debug)]
 pub(crate) enum Location {
     Bucket(BucketUrl),
-    Folder(PathBuf),
+    Directory(PathBuf),
 }
 
 /// A bucket, and the prefix of all keys in it.
@@ -43,7 +43,7 @@ impl FromStr for Location {
             ))
         };
         if let Some(path) = url.strip_prefix("file://").filter(|path| path.starts_with('/')) {
-            return Ok(Self::Folder(path.into()));
+            return Ok(Self::Directory(path.into()));
         }
         let (provider, rest) = match url.split_once("://") {
             Some(("s3", rest)) => (Provider::S3, rest),

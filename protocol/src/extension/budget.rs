@@ -32,8 +32,8 @@ messages! {
         end: i64,
         /// The size of its records.
         bytes: i64,
-        /// The timestamp of its youngest record, in milliseconds since 1970.
-        youngest: i64,
+        /// The timestamp of its newest record, in milliseconds since 1970.
+        max_timestamp: i64,
     }
 
     /// Asks a leader to delete the records that exceed the budget of their topic. A repeated

@@ -33,7 +33,6 @@ mod adoption;
 mod apache_kafka;
 mod checkpoint_file;
 mod clean_shutdown;
-mod folder;
 mod foreign;
 mod generations;
 mod health;
@@ -44,6 +43,7 @@ mod release;
 mod restore;
 mod scrub_position;
 mod siblings;
+mod subdir;
 #[cfg(test)]
 mod tests;
 mod trash;
@@ -58,7 +58,6 @@ pub use self::adoption::{AdoptionStage, KafkaDir, adopt};
 pub use self::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR};
 pub use self::checkpoint_file::CheckpointFile;
 pub use self::clean_shutdown::LastShutdown;
-pub use self::folder::Folder;
 pub use self::foreign::{DEV_CLUSTERS_DIR, refuse_foreign};
 pub use self::generations::Generations;
 pub use self::health::{Failure, Health};
@@ -71,6 +70,7 @@ pub use self::scrub_position::ScrubPosition;
 pub use self::siblings::{
     SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, record_siblings,
 };
+pub use self::subdir::Subdir;
 pub use self::trash::TrashedLog;
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{AnyDisk, AnyFile, Disk, DiskFile, OpenMode, remove_tree};
@@ -266,10 +266,10 @@ impl LogDir {
     }
 
     /// Lists the partition directories in the dir, ordered by name. Other directories are skipped.
-    pub fn folders(&self) -> io::Result<Vec<Folder>> {
+    pub fn subdirs(&self) -> io::Result<Vec<Subdir>> {
         let entries = self.disk.list(&self.path)?;
         let folders = entries.iter().filter(|entry| entry.is_dir);
-        Ok(folders.filter_map(|entry| Folder::parse(&entry.name)).collect())
+        Ok(folders.filter_map(|entry| Subdir::parse(&entry.name)).collect())
     }
 
     /// Returns the path of a partition's log. It need not exist.
@@ -292,13 +292,13 @@ impl LogDir {
         partition: &TopicPartition,
         how: RetireReason,
         unique: Uuid,
-    ) -> io::Result<Folder> {
-        let to = how.folder(partition, unique);
-        self.rename(&Folder::Partition(partition.clone()), &to)?;
+    ) -> io::Result<Subdir> {
+        let to = how.subdir(partition, unique);
+        self.rename(&Subdir::Partition(partition.clone()), &to)?;
         Ok(to)
     }
 
-    fn rename(&self, from: &Folder, to: &Folder) -> io::Result<()> {
+    fn rename(&self, from: &Subdir, to: &Subdir) -> io::Result<()> {
         self.disk.rename(&self.path.join(from.name()), &self.path.join(to.name()))?;
         self.disk.sync_dir(&self.path)
     }
@@ -308,8 +308,8 @@ impl LogDir {
     ///
     /// # Panics
     /// If the directory is a partition that was not retired.
-    pub fn remove(&self, folder: &Folder) -> io::Result<()> {
-        assert!(!matches!(folder, Folder::Partition(_)), "{} is in use", folder.name());
+    pub fn remove(&self, folder: &Subdir) -> io::Result<()> {
+        assert!(!matches!(folder, Subdir::Partition(_)), "{} is in use", folder.name());
         remove_tree(&self.disk, &self.path.join(folder.name()))?;
         self.disk.sync_dir(&self.path)
     }
@@ -359,10 +359,10 @@ pub enum RetireReason {
 }
 
 impl RetireReason {
-    fn folder(self, partition: &TopicPartition, unique: Uuid) -> Folder {
+    fn subdir(self, partition: &TopicPartition, unique: Uuid) -> Subdir {
         match self {
-            Self::Delete => Folder::deleting(partition, unique),
-            Self::Stray => Folder::stray(partition, unique),
+            Self::Delete => Subdir::deleting(partition, unique),
+            Self::Stray => Subdir::stray(partition, unique),
         }
     }
 }
@@ -383,7 +383,7 @@ fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, Open
     };
     // A dir gets its cluster ID before its first partition, so if it has partitions but no ID,
     // meta.properties has lost a line.
-    let is_partition = |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
+    let is_partition = |name: &str| matches!(Subdir::parse(name), Some(Subdir::Partition(_)));
     if stored.cluster_id.is_none() && entries.iter().any(|entry| is_partition(&entry.name)) {
         return Err(refused(IdentityError::Missing { key: "cluster.id" }));
     }

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use protocol::ids::TopicPartition;
 use uuid::Uuid;
 
-use super::{Folder, LogDir, RetireReason};
+use super::{LogDir, RetireReason, Subdir};
 use crate::disk::{Disk, is_resource_exhausted};
 use crate::log::RelocateError;
 
@@ -25,17 +25,17 @@ use crate::log::RelocateError;
 pub struct Move {
     partition: TopicPartition,
     id: Uuid,
-    future: Folder,
+    future: Subdir,
 }
 
 impl Move {
     /// Returns `None` if the topic's name is too long to fit in the copy's directory name.
     pub fn new(partition: &TopicPartition, id: Uuid) -> Option<Self> {
-        Some(Self { partition: partition.clone(), id, future: Folder::future(partition, id)? })
+        Some(Self { partition: partition.clone(), id, future: Subdir::future(partition, id)? })
     }
 
     /// Returns the move whose copy is in this directory, if there is one.
-    pub fn of(folder: &Folder) -> Option<Self> {
+    pub fn of(folder: &Subdir) -> Option<Self> {
         let (partition, id) = folder.as_future()?;
         Some(Self { partition, id, future: folder.clone() })
     }
@@ -58,7 +58,7 @@ impl Move {
 
     /// Renames the original directory for deletion. The copy must be complete and synced. Returns
     /// the directory to remove after [`Move::finish`].
-    pub fn commit(&self, source: &LogDir) -> Result<Folder, RelocateError> {
+    pub fn commit(&self, source: &LogDir) -> Result<Subdir, RelocateError> {
         source.retire(&self.partition, RetireReason::Delete, self.id).map_err(|error| {
             // A full disk may have no space for the longer name. Only then is it certain that
             // nothing was renamed.
@@ -73,12 +73,12 @@ impl Move {
 
     /// Gives the copy the name of its partition.
     pub fn finish(&self, target: &LogDir) -> io::Result<()> {
-        target.rename(&self.future, &Folder::Partition(self.partition.clone()))
+        target.rename(&self.future, &Subdir::Partition(self.partition.clone()))
     }
 
     /// Retires the copy of a move that was not committed. Returns its new directory.
-    pub fn abandon(&self, target: &LogDir, how: RetireReason) -> io::Result<Folder> {
-        let retired = how.folder(&self.partition, self.id);
+    pub fn abandon(&self, target: &LogDir, how: RetireReason) -> io::Result<Subdir> {
+        let retired = how.subdir(&self.partition, self.id);
         target.rename(&self.future, &retired)?;
         Ok(retired)
     }
@@ -86,13 +86,13 @@ impl Move {
 
 /// Finishes the moves that were committed before a crash, and returns the directories in each log
 /// dir. This must be called before any deleted directory is removed.
-pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Folder>>> {
+pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Subdir>>> {
     let mut folders = Vec::with_capacity(dirs.len());
     for dir in dirs {
-        folders.push(dir.folders()?);
+        folders.push(dir.subdirs()?);
     }
     // Each committed move has left a deleted original.
-    let has_deleted = folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_)));
+    let has_deleted = folders.iter().flatten().any(|folder| matches!(folder, Subdir::Deleting(_)));
     if !has_deleted {
         return Ok(folders);
     }
@@ -103,10 +103,10 @@ pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Folder>>> {
     for (target, dir) in dirs.iter().enumerate() {
         for index in 0..folders[target].len() {
             let Some(moving) = Move::of(&folders[target][index]) else { continue };
-            let exists = |folder: &Folder| folders.iter().any(|listed| listed.contains(folder));
-            let is_committed = exists(&Folder::deleting(&moving.partition, moving.id));
+            let exists = |folder: &Subdir| folders.iter().any(|listed| listed.contains(folder));
+            let is_committed = exists(&Subdir::deleting(&moving.partition, moving.id));
             // The copy must never become a second log of its partition.
-            let partition = Folder::Partition(moving.partition.clone());
+            let partition = Subdir::Partition(moving.partition.clone());
             if is_committed && !exists(&partition) {
                 moving.finish(dir)?;
                 folders[target][index] = partition;

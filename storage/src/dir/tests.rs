@@ -244,13 +244,13 @@ fn partitions_are_found_retired_and_removed() {
     disk.crash(1);
     let dir = open(&disk, &owner(1)).expect("its own");
     assert_eq!(
-        dir.folders().expect("no fault"),
-        [retired.clone(), Folder::Partition(kept.clone())]
+        dir.subdirs().expect("no fault"),
+        [retired.clone(), Subdir::Partition(kept.clone())]
     );
     dir.remove(&retired).expect("no fault");
-    assert_eq!(dir.folders().expect("no fault"), [Folder::Partition(kept.clone())]);
+    assert_eq!(dir.subdirs().expect("no fault"), [Subdir::Partition(kept.clone())]);
     let stray = dir.retire(&kept, RetireReason::Stray, Uuid::from_u128(2)).expect("no fault");
-    assert_eq!(dir.folders().expect("no fault"), [stray]);
+    assert_eq!(dir.subdirs().expect("no fault"), [stray]);
 }
 
 #[test]

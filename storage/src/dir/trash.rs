@@ -10,8 +10,8 @@ use std::io;
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition};
 use uuid::Uuid;
 
-use super::folder::{parse_partition, retired_name};
-use super::{Folder, LogDir};
+use super::subdir::{parse_partition, retired_name};
+use super::{LogDir, Subdir};
 use crate::disk::{DirEntry, Disk};
 
 const SUFFIX: &str = "-trash";
@@ -55,14 +55,14 @@ impl TrashedLog {
             high_watermark: Offset(high_watermark),
             end: Offset(end),
         };
-        (log.folder().name() == name).then_some(log)
+        (log.subdir().name() == name).then_some(log)
     }
 
     /// Returns its directory.
-    pub fn folder(&self) -> Folder {
+    pub fn subdir(&self) -> Subdir {
         let Self { partition, topic_id, complete_at, start, high_watermark, end } = self;
         let time = complete_at.map_or(0, TimestampMs::get);
-        Folder::Trash(retired_name(
+        Subdir::Trash(retired_name(
             partition,
             topic_id.0,
             &format!("_{time}_{start}_{high_watermark}_{end}{SUFFIX}"),
@@ -73,31 +73,31 @@ impl TrashedLog {
 impl LogDir {
     /// Moves a closed log into the trash, durably.
     pub fn trash(&self, log: &TrashedLog) -> io::Result<()> {
-        self.rename(&Folder::Partition(log.partition.clone()), &log.folder())
+        self.rename(&Subdir::Partition(log.partition.clone()), &log.subdir())
     }
 
     /// Moves a log out of the trash, durably. The checkpoints must already have its offsets.
     pub fn restore(&self, log: &TrashedLog, partition: &TopicPartition) -> io::Result<()> {
-        self.rename(&log.folder(), &Folder::Partition(partition.clone()))
+        self.rename(&log.subdir(), &Subdir::Partition(partition.clone()))
     }
 
     /// Records that a log in the trash may lack records, and returns it.
     pub fn mark_incomplete(&self, log: &TrashedLog) -> io::Result<TrashedLog> {
         let incomplete = TrashedLog { complete_at: None, ..log.clone() };
-        self.rename(&log.folder(), &incomplete.folder()).map(|()| incomplete)
+        self.rename(&log.subdir(), &incomplete.subdir()).map(|()| incomplete)
     }
 
     /// Deletes a log in the trash. This is slow. It is renamed first, so that a crash cannot leave
     /// a part that seems complete.
     pub fn erase(&self, log: &TrashedLog, unique: Uuid) -> io::Result<()> {
-        let deleting = Folder::deleting(&log.partition, unique);
-        self.rename(&log.folder(), &deleting)?;
+        let deleting = Subdir::deleting(&log.partition, unique);
+        self.rename(&log.subdir(), &deleting)?;
         self.remove(&deleting)
     }
 
     /// Returns the size of each file of a log in the trash.
     pub fn trashed_files(&self, log: &TrashedLog) -> io::Result<Vec<u64>> {
-        let path = self.path.join(log.folder().name());
+        let path = self.path.join(log.subdir().name());
         let size = |entry: DirEntry| Ok(self.disk.info(&path.join(entry.name))?.len);
         self.disk.list(&path)?.into_iter().map(size).collect()
     }
@@ -120,9 +120,9 @@ mod tests {
                 high_watermark: Offset(i64::MAX - 1),
                 end: Offset(i64::MAX),
             };
-            let name = log.folder().name();
+            let name = log.subdir().name();
             assert!(name.len() <= 255, "{name}");
-            assert_eq!(Folder::parse(&name), Some(log.folder()));
+            assert_eq!(Subdir::parse(&name), Some(log.subdir()));
             let parsed = TrashedLog::parse(&name).expect("it parses");
             assert_eq!(parsed.key(), log.key());
             assert_eq!(TrashedLog { partition: log.partition.clone(), ..parsed }, log);

@@ -30,8 +30,8 @@ pub struct SegmentAge {
     pub bytes: u64,
     /// The estimated size of its records from the log start offset on.
     pub live_bytes: u64,
-    /// The time of its youngest record; `None` if damage hides it.
-    pub youngest: Option<TimestampMs>,
+    /// The time of its newest record; `None` if damage hides it.
+    pub max_timestamp: Option<TimestampMs>,
 }
 
 /// The first record that a consumer has yet to read.
@@ -41,8 +41,8 @@ pub struct Unread {
     pub offset: Offset,
     /// Its timestamp, or that of its batch.
     pub timestamp: TimestampMs,
-    /// The time of the youngest record in its segment.
-    pub youngest: TimestampMs,
+    /// The time of the newest record in its segment.
+    pub max_timestamp: TimestampMs,
     /// The size of the later segments.
     pub later_bytes: u64,
 }
@@ -69,9 +69,9 @@ impl Log {
             let found = if view.segment.base() == self.active.base() {
                 or_write_time(self.active.largest().map(|entry| entry.timestamp), &view.segment)
             } else {
-                youngest(&view)
+                max_timestamp(&view)
             };
-            let youngest = match found {
+            let max_timestamp = match found {
                 Err(error) if is_resource_exhausted(&error) => return None,
                 found => found.ok(),
             };
@@ -79,7 +79,7 @@ impl Log {
             let live =
                 offsets_from(self.offsets.start) / offsets_from(view.segment.base()).max(1.0);
             let live_bytes = (view.size as f64 * live.min(1.0)) as u64;
-            Some(SegmentAge { end: view.end, bytes: view.size, live_bytes, youngest })
+            Some(SegmentAge { end: view.end, bytes: view.size, live_bytes, max_timestamp })
         })
     }
 
@@ -121,15 +121,15 @@ impl UnreadSearch {
         } else {
             header.max_timestamp
         };
-        let youngest = if number == self.segments.newest() {
+        let max_timestamp = if number == self.segments.newest() {
             or_write_time(self.largest, &view.segment)?
         } else {
-            youngest(&view)?
+            max_timestamp(&view)?
         };
         Ok(Some(Unread {
             offset: header.base_offset.max(self.from),
-            timestamp: if timestamp.get() < 0 { youngest } else { timestamp },
-            youngest,
+            timestamp: if timestamp.get() < 0 { max_timestamp } else { timestamp },
+            max_timestamp,
             later_bytes: self.segments.bytes_after(number),
         }))
     }
@@ -196,9 +196,9 @@ pub(super) fn times_after(
     times
 }
 
-/// Returns the time of the youngest record in a sealed segment. An empty segment counts as written
+/// Returns the time of the newest record in a sealed segment. An empty segment counts as written
 /// at time 0.
-fn youngest(view: &View) -> io::Result<TimestampMs> {
+fn max_timestamp(view: &View) -> io::Result<TimestampMs> {
     if view.size == 0 {
         return Ok(TimestampMs(0));
     }

@@ -75,7 +75,7 @@ impl TimestampSearch {
 
     fn largest(&self) -> io::Result<Option<TimestampMs>> {
         let segments = &self.segments;
-        // The youngest record of a segment that begins before the log may have been deleted.
+        // The newest record of a segment that begins before the log may have been deleted.
         let is_whole = |number: &usize| segments.view(*number).segment.base() >= self.start;
         let candidates = match segments.youngest_sealed().filter(is_whole) {
             Some(youngest) => youngest..youngest + 1,

@@ -4,7 +4,8 @@
 //! ```text
 //! remote-segments/<topic id>/<partition>/<name>
 //!
-//! <first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<youngest>_<bytes>
+//! <first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<max
+//! timestamp>_<bytes>
 //! ```
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
@@ -28,7 +29,7 @@ pub struct RemoteSegment {
     /// The leader epoch of its last record.
     pub last_epoch: LeaderEpoch,
     /// Its largest timestamp, or the time of the upload if its records have none.
-    pub youngest: TimestampMs,
+    pub max_timestamp: TimestampMs,
     /// The length of its batches. Its index follows them.
     pub bytes: u64,
 }
@@ -85,13 +86,15 @@ impl RemoteSegmentName {
             first,
             end,
             last_epoch,
-            youngest,
+            max_timestamp,
             bytes,
         } = self.remote_segment;
         let prefix = Self::prefix(self.partition);
         let first = first.get();
-        let youngest = youngest.get();
-        format!("{prefix}{first:020}_{end}_{epoch}_{number:016x}_{last_epoch}_{youngest}_{bytes}")
+        let max_timestamp = max_timestamp.get();
+        format!(
+            "{prefix}{first:020}_{end}_{epoch}_{number:016x}_{last_epoch}_{max_timestamp}_{bytes}"
+        )
     }
 
     /// Parses a key. Returns `None` unless [`Self::key`] could have returned it.
@@ -99,7 +102,7 @@ impl RemoteSegmentName {
         let path = Vec::from_iter(key.strip_prefix(REMOTE_SEGMENTS_PREFIX)?.split('/'));
         let [topic, index, name] = path[..] else { return None };
         let fields = Vec::from_iter(name.split('_'));
-        let [first, end, epoch, number, last_epoch, youngest, bytes] = fields[..] else {
+        let [first, end, epoch, number, last_epoch, max_timestamp, bytes] = fields[..] else {
             return None;
         };
         let epoch = LeaderEpoch(epoch.parse().ok()?);
@@ -108,7 +111,7 @@ impl RemoteSegmentName {
             first: Offset(first.parse().ok()?),
             end: Offset(end.parse().ok()?),
             last_epoch: LeaderEpoch(last_epoch.parse().ok()?),
-            youngest: TimestampMs(youngest.parse().ok()?),
+            max_timestamp: TimestampMs(max_timestamp.parse().ok()?),
             bytes: bytes.parse().ok()?,
         };
         let partition =

@@ -34,7 +34,7 @@ fn name_of(batches: &[RecordBatch]) -> RemoteSegmentName {
         first: batches[0].header().base_offset,
         end: last.next_offset(),
         last_epoch: LeaderEpoch(4),
-        youngest: last.max_timestamp,
+        max_timestamp: last.max_timestamp,
         bytes: joined(batches).len() as u64,
     };
     RemoteSegmentName {

@@ -133,9 +133,9 @@ pub(crate) fn start_keeping(log: &Log, bytes: u64, kept: i64) -> i64 {
     needless.last().map_or(0, |segment| segment.end.get())
 }
 
-/// Returns the time of the youngest record in each segment.
+/// Returns the time of the newest record in each segment.
 pub(crate) fn ages(log: &Log) -> Vec<Option<i64>> {
-    log.segment_ages().map(|segment| segment.youngest.map(TimestampMs::get)).collect()
+    log.segment_ages().map(|segment| segment.max_timestamp.map(TimestampMs::get)).collect()
 }
 
 /// Returns whether tests try all their cases, as in `tests/run extended`, or only a few.

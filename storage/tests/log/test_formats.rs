@@ -22,7 +22,7 @@ use storage::checkpoint::{Checkpoint, Offsets};
 use storage::compact::schedule::Policy;
 use storage::compact::{CompactionLimits, ThrottleFn};
 use storage::dir::{
-    ClusterId, DirectoryId, Folder, LastShutdown, LogDir, Owner, check_siblings, record_siblings,
+    ClusterId, DirectoryId, LastShutdown, LogDir, Owner, Subdir, check_siblings, record_siblings,
 };
 use storage::disk::{AnyDisk, Disk, DiskFile, MemDisk, OpenMode, read_file};
 use storage::files::{Budget, OpenFiles};
@@ -286,8 +286,8 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     }
     let [recovery, start, ..] = &all;
     let open_files = OpenFiles::new(disk.any(), Budget::default());
-    for folder in dir.folders().expect("listed") {
-        let Folder::Partition(id) = folder else { panic!("{folder:?} is not a partition") };
+    for folder in dir.subdirs().expect("listed") {
+        let Subdir::Partition(id) = folder else { panic!("{folder:?} is not a partition") };
         let offset = |offsets: &Offsets| offsets.get(&id).copied().unwrap_or(Offset::ZERO);
         let opening = OpenContext {
             topic_id: None,

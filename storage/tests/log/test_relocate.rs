@@ -7,7 +7,7 @@ use std::path::Path;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
-use storage::dir::{ClusterId, DirectoryId, Folder, LogDir, Move, Owner, recover_moves};
+use storage::dir::{ClusterId, DirectoryId, LogDir, Move, Owner, Subdir, recover_moves};
 use storage::disk::{Disk, Fault, MemDisk, read_file};
 use storage::log::{Log, LogConfig, LogCopy, RelocateError};
 use uuid::Uuid;
@@ -84,7 +84,7 @@ proptest! {
             }
             mover.switch(pair.log()).expect("it switches");
             (pair.dir, pair.model.flushed) = (to.partition_path(&partition()), pair.model.end());
-            prop_assert_eq!(from.folders().expect("listed"), []);
+            prop_assert_eq!(from.subdirs().expect("listed"), []);
             pair.run(&Step::EvictIdle);
             pair.run(&Step::FindTimestamp(40));
             (from, to) = (to, from);
@@ -122,9 +122,9 @@ fn restart(disk: &MemDisk, recovery_point: Offset) -> Log {
     for (dir, folders) in [&a, &b].into_iter().zip(recover_moves(&[&a, &b]).expect("recovered")) {
         for folder in folders {
             match folder {
-                Folder::Partition(partition) => paths.push(dir.partition_path(&partition)),
-                Folder::Deleting(_) => dir.remove(&folder).expect("removed"),
-                Folder::Future(_) | Folder::Stray(_) | Folder::Trash(_) => {}
+                Subdir::Partition(partition) => paths.push(dir.partition_path(&partition)),
+                Subdir::Deleting(_) => dir.remove(&folder).expect("removed"),
+                Subdir::Future(_) | Subdir::Stray(_) | Subdir::Trash(_) => {}
             }
         }
     }

@@ -24,10 +24,10 @@ section! {
     /// existing replicas stay in service. A broker whose directories are all cordoned gets no
     /// replicas from topic creation or from reassignments.
     cordoned_log_dirs: Vec<String> = "cordoned.log.dirs", "", Check::Any, PER_BROKER;
-    /// The ids of log directories that are lost for good. A broker refuses to start without one of
-    /// its directories, unless the id is listed here; its error message shows the id. The replicas
-    /// of a lost directory are copied from other brokers. Partitions without another replica lose
-    /// their records. Sapwood-specific.
+    /// The ids of log directories that are permanently lost. A broker refuses to start without one
+    /// of its directories, unless the id is listed here; its error message shows the id. The
+    /// replicas of a lost directory are copied from other brokers. Partitions without another
+    /// replica lose their records. Sapwood-specific.
     log_dirs_lost: Vec<String> = "log.dirs.lost", "", Check::Any, READ_ONLY;
     /// The maximum size of a segment, in bytes.
     segment_bytes: Count<i32> = "log.segment.bytes", "1073741824", at_least(1_048_576), CLUSTER_WIDE;

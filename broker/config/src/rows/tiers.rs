@@ -14,7 +14,7 @@ section! {
     Remote, "Remote storage";
 
     /// The object store: `s3://bucket/prefix`, `gs://bucket/prefix`, `az://container/prefix`, or
-    /// `file:///path` for a folder that all brokers share. Use the same value on all nodes,
+    /// `file:///path` for a directory that all brokers share. Use the same value on all nodes,
     /// including controllers, and another one for each cluster. Sapwood-specific.
     store_url: UnlessBlank<String> = "remote.store.url", null, Check::Any, READ_ONLY;
     /// The address of the store's server, such as `https://s3.example.com`, if it is not the cloud

@@ -43,7 +43,7 @@ impl Extents {
         let extents = cluster_query.extents(&partitions, Isolation::ReadCommitted).await;
         let has_gaps = extents.len() < partitions.len();
         if has_gaps && cluster_query.is_complete() {
-            cluster_query.note(format!("Some partitions of {} cannot be read.", topic.name));
+            cluster_query.add_note(format!("Some partitions of {} cannot be read.", topic.name));
         }
         let ranges = extents.into_iter().map(|(partition, (start, end))| PartitionRange {
             partition,

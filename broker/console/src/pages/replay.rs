@@ -53,7 +53,7 @@ pub(super) async fn section(
         }
         label {
             span { "If a record cannot be replayed" }
-            select name="skip" { option value="0" { "stop there" } option value="1" { "skip it for good" } }
+            select name="skip" { option value="0" { "stop there" } option value="1" { "skip it permanently" } }
         }
         label { span { "Type " code { (group) } " to confirm" } input name="group" required autocomplete="off"; }
         button.primary { "Replay dead letters" }
@@ -126,7 +126,8 @@ fn summary(plan: &Replay, report: &Report) -> String {
     if report.deleted > 0 {
         sentences.push(format!("Deleted before their replay: {}", numbers::whole(report.deleted)));
     }
-    let outcome = if plan.skips_failures { "was skipped for good" } else { "cannot be replayed" };
+    let outcome =
+        if plan.skips_failures { "was skipped permanently" } else { "cannot be replayed" };
     sentences.extend(report.failures.iter().map(|failure| {
         format!("Offset {} of {} {outcome}: {}", failure.offset, failure.partition, failure.why)
     }));

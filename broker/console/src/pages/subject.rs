@@ -10,7 +10,7 @@ use schemas::{Reference, Version, escape};
 
 use super::context::{PageContext, PageError, with_notes};
 use super::layout::scrolling_table;
-use super::subjects::{ASKING, address, topic_link};
+use super::subjects::{REGISTRY_LIMITER, address, topic_link};
 use super::widgets::{or_dash, tile, title};
 use super::{numbers, paging, schema_text};
 use crate::query::ClusterQuery;
@@ -23,7 +23,7 @@ pub(super) async fn page(
     Path(subject): Path<String>,
     context: PageContext,
 ) -> Result<Markup, PageError> {
-    let _permit = ASKING.acquire(context.allowance.tenant()).await;
+    let _permit = REGISTRY_LIMITER.acquire(context.allowance.tenant()).await;
     let _reservation = context.allowance.reserve_for_step(WORKSPACE_BYTES);
     let cluster_query = context.begin_query().await?;
     let registry = cluster_query.registry();
@@ -158,7 +158,7 @@ async fn ids(cluster_query: &ClusterQuery, subject: &str, numbers: &[i32]) -> BT
         Ok(())
     };
     if let Err(error) = cluster_query.ask_registry(step).await {
-        cluster_query.note(format!("The ids of some versions are missing: {error}"));
+        cluster_query.add_note(format!("The ids of some versions are missing: {error}"));
     }
     ids
 }

@@ -18,10 +18,10 @@ use crate::search::PAGE_WORKERS;
 const PARTS: [(&str, &str); 2] = [("-key", "Keys"), ("-value", "Values")];
 
 /// Limits the pages that ask the registry at once, and with them the memory for its replies.
-pub(super) static ASKING: TenantLimiter = TenantLimiter::new(4, 1);
+pub(super) static REGISTRY_LIMITER: TenantLimiter = TenantLimiter::new(4, 1);
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
-    let _permit = ASKING.acquire(context.allowance.tenant()).await;
+    let _permit = REGISTRY_LIMITER.acquire(context.allowance.tenant()).await;
     let cluster_query = context.begin_query().await?;
     let content = match cluster_query.ask_registry(cluster_query.registry().subjects()).await {
         Ok(subjects) => list(&context, subjects).await?,

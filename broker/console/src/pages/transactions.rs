@@ -106,7 +106,8 @@ async fn blocked(context: &PageContext, cluster_query: &ClusterQuery) -> Vec<Blo
 
 fn limit<T>(cluster_query: &ClusterQuery, items: &mut Vec<T>, what: &str) {
     if items.len() > DESCRIBED_MAX {
-        cluster_query.note(format!("Only {DESCRIBED_MAX} of {} {what} are shown.", items.len()));
+        cluster_query
+            .add_note(format!("Only {DESCRIBED_MAX} of {} {what} are shown.", items.len()));
         items.truncate(DESCRIBED_MAX);
     }
 }

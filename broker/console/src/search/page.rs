@@ -74,7 +74,7 @@ impl Page {
     }
 
     /// Returns the number of further matches of a range that may belong on the page.
-    pub(super) fn headroom_for(&self, range: usize) -> usize {
+    pub(super) fn remaining_for(&self, range: usize) -> usize {
         let share = &self.shares[range];
         if share.left_out.is_some() { 0 } else { self.limit.saturating_sub(share.count) }
     }

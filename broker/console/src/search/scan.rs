@@ -187,7 +187,7 @@ impl Scan {
             let Some((index, outcome)) = running.next().await else { return };
             if let Some(gap) = self.apply(index, outcome) {
                 self.has_gaps = true;
-                cluster_query.note(gap);
+                cluster_query.add_note(gap);
             }
             self.queues[usize::from(self.cursors[index].is_second)].push_back(index);
             let should_pause = self.goal != Goal::QuickPage && !self.throttle.is_zero();
@@ -207,7 +207,7 @@ impl Scan {
     /// Returns the page so far.
     pub(crate) fn found(&self) -> Found {
         let remaining = (0..self.cursors.len()).map(|index| self.beyond_page(index));
-        let may_add = |index| self.wants_more(index) && self.page.headroom_for(index) > 0;
+        let may_add = |index| self.wants_more(index) && self.page.remaining_for(index) > 0;
         Found {
             records: self.page.records(),
             remaining: remaining.filter(|range| range.count() > 0).collect(),
@@ -234,7 +234,7 @@ impl Scan {
 
     fn wants_more(&self, index: usize) -> bool {
         let cursor = &self.cursors[index];
-        let is_needed = self.goal == Goal::Count || self.page.headroom_for(index) > 0;
+        let is_needed = self.goal == Goal::Count || self.page.remaining_for(index) > 0;
         is_needed && !cursor.has_failed && cursor.rest.count() > 0
     }
 
@@ -249,7 +249,7 @@ impl Scan {
         Window::new(
             Arc::clone(&self.search),
             offsets,
-            self.page.headroom_for(index),
+            self.page.remaining_for(index),
             self.page.bytes_max,
             &self.reader.user,
         )

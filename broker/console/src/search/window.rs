@@ -61,9 +61,9 @@ pub(super) struct Window {
     /// The offset after the last record that was looked at.
     pub(super) reached: i64,
     /// The maximum number of matches to keep.
-    headroom: usize,
+    matches_max: usize,
     /// The maximum size of those matches.
-    headroom_bytes: usize,
+    match_bytes_max: usize,
     /// The matches that come first in the order of the search, sorted by offset.
     pub(super) matches: VecDeque<Record>,
     match_bytes: usize,
@@ -199,16 +199,16 @@ impl Window {
     pub(super) fn new(
         search: Arc<Search>,
         offsets: Range<i64>,
-        headroom: usize,
-        headroom_bytes: usize,
+        matches_max: usize,
+        match_bytes_max: usize,
         user: &Allowance,
     ) -> Self {
         Self {
             search,
             reached: offsets.start,
             offsets,
-            headroom,
-            headroom_bytes,
+            matches_max,
+            match_bytes_max,
             matches: VecDeque::new(),
             match_bytes: 0,
             left_out: None,
@@ -334,8 +334,12 @@ impl Window {
         }
         self.match_bytes += weight(&record);
         self.matches.push_back(record);
-        while is_overfull(self.matches.len(), self.headroom, self.match_bytes, self.headroom_bytes)
-        {
+        while is_overfull(
+            self.matches.len(),
+            self.matches_max,
+            self.match_bytes,
+            self.match_bytes_max,
+        ) {
             let last =
                 if newest_first { self.matches.pop_front() } else { self.matches.pop_back() };
             let last = last.expect("an empty window is not overfull");

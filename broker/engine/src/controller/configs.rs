@@ -147,7 +147,7 @@ impl Controller {
             check_length(&change.key, value)?;
         }
         if let Some(value) = &value {
-            check_headroom(resource, &change.key, value, draft.image().configs())?;
+            check_size_limit(resource, &change.key, value, draft.image().configs())?;
         }
         set(resource, &change.key, value, draft);
         Ok(())
@@ -178,7 +178,7 @@ fn check_length(key: &str, value: &str) -> Result<(), ApiError> {
 }
 
 /// Refuses a value that makes the metadata too large. Existing values may always shrink.
-fn check_headroom(
+fn check_size_limit(
     resource: &ConfigResource,
     key: &str,
     value: &str,

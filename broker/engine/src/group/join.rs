@@ -14,7 +14,7 @@ use crate::machine::Ticket;
 impl ClassicGroup {
     /// Answers the join, or parks it until all members have joined.
     pub(super) fn join(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
-        if !self.has_headroom_for(&request.member_id, context.config.size_max) {
+        if !self.has_capacity_for(&request.member_id, context.config.size_max) {
             self.reject_join(context, ticket, &request.member_id);
         } else if !self.can_follow(&request) {
             refuse_join(context, ticket, ErrorCode::InconsistentGroupProtocol, request.member_id);
@@ -33,7 +33,7 @@ impl ClassicGroup {
 
     /// Returns whether the group is below its maximum size. During a rebalance, only members that
     /// have already joined are counted, so an oversized group drops the members that rejoin last.
-    fn has_headroom_for(&self, id: &MemberId, size_max: usize) -> bool {
+    fn has_capacity_for(&self, id: &MemberId, size_max: usize) -> bool {
         let member = self.members.get(id);
         match self.state {
             GroupState::Empty | GroupState::Dead => true,

@@ -20,7 +20,7 @@ pub struct TopicMove {
     pub from: TopicName,
     /// The time after which a commit under that name belongs to another topic.
     pub until: TimestampMs,
-    /// The name under which they belong; `None` if the topic is gone for good.
+    /// The name under which they belong; `None` if the topic is permanently gone.
     pub to: Option<TopicName>,
 }
 

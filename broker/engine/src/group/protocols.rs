@@ -44,8 +44,9 @@ impl Support {
         members: usize,
     ) -> Option<Arc<str>> {
         let mut votes: BTreeMap<&Arc<str>, usize> = BTreeMap::new();
-        for ballot in voters {
-            let choice = ballot.iter().find(|protocol| self.is_common(&protocol.name, members))?;
+        for preferences in voters {
+            let choice =
+                preferences.iter().find(|protocol| self.is_common(&protocol.name, members))?;
             *votes.entry(&choice.name).or_default() += 1;
         }
         let most = votes.values().copied().max()?;
@@ -63,47 +64,47 @@ mod tests {
     use super::*;
     use bytes::Bytes;
 
-    fn ballot(names: &[&str]) -> Vec<Protocol> {
+    fn preferences(names: &[&str]) -> Vec<Protocol> {
         names.iter().map(|&name| Protocol { name: name.into(), metadata: Bytes::new() }).collect()
     }
 
-    fn elected(ballots: &[Vec<Protocol>]) -> Option<String> {
+    fn elected(preference_lists: &[Vec<Protocol>]) -> Option<String> {
         let mut support = Support::default();
-        for ballot in ballots.iter() {
-            support.add(ballot);
+        for preferences in preference_lists.iter() {
+            support.add(preferences);
         }
-        let voters = ballots.iter().map(Vec::as_slice);
-        support.elect(voters, ballots.len()).map(|name| name.to_string())
+        let voters = preference_lists.iter().map(Vec::as_slice);
+        support.elect(voters, preference_lists.len()).map(|name| name.to_string())
     }
 
     #[test]
     fn the_most_preferred_protocol_that_all_members_support_is_elected() {
         let three = [
-            ballot(&["sticky", "range"]),
-            ballot(&["roundrobin", "range", "sticky"]),
-            ballot(&["range", "sticky"]),
+            preferences(&["sticky", "range"]),
+            preferences(&["roundrobin", "range", "sticky"]),
+            preferences(&["range", "sticky"]),
         ];
         assert_eq!(elected(&three).as_deref(), Some("range"), "not all members support roundrobin");
     }
 
     #[test]
     fn members_without_a_common_protocol_elect_none() {
-        assert_eq!(elected(&[ballot(&["range"]), ballot(&["sticky"])]), None);
+        assert_eq!(elected(&[preferences(&["range"]), preferences(&["sticky"])]), None);
     }
 
     #[test]
     fn a_protocol_named_twice_counts_once() {
-        let two = [ballot(&["range", "range"]), ballot(&["sticky"])];
+        let two = [preferences(&["range", "range"]), preferences(&["sticky"])];
         assert_eq!(elected(&two), None);
     }
 
     #[test]
     fn removing_a_member_removes_its_support() {
         let mut support = Support::default();
-        support.add(&ballot(&["range"]));
-        support.add(&ballot(&["range", "sticky"]));
+        support.add(&preferences(&["range"]));
+        support.add(&preferences(&["range", "sticky"]));
         assert!(support.is_common("range", 2) && !support.is_common("sticky", 2));
-        support.remove(&ballot(&["range"]));
+        support.remove(&preferences(&["range"]));
         assert!(support.is_common("sticky", 1));
     }
 }

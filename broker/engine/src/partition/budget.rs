@@ -35,14 +35,14 @@ impl Capacity {
         self.free < threshold
     }
 
-    /// Returns the amount to free, if at most `expendable` may be deleted. That is nothing unless
+    /// Returns the amount to free, if at most `deletable` may be deleted. That is nothing unless
     /// it lifts the free amount above a threshold that it has fallen below: a deletion that leaves
     /// the disk in the same state would only lose records.
-    pub fn amount_to_free(&self, expendable: u64) -> u64 {
+    pub fn amount_to_free(&self, deletable: u64) -> u64 {
         let mut amount = 0;
         for (threshold, target) in self.thresholds() {
-            if self.free < threshold && threshold - self.free <= expendable {
-                amount = amount.max((target - self.free).min(expendable));
+            if self.free < threshold && threshold - self.free <= deletable {
+                amount = amount.max((target - self.free).min(deletable));
             }
         }
         amount
@@ -76,13 +76,13 @@ pub enum Excess {
 /// start on. Returns the new start offset of each log, or `None` if it keeps all its records.
 pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Offset>> {
     // For each log, the times of its segments, with the oldest segment last. No segment counts as
-    // younger than its successors, even if a producer's clock was wrong.
+    // newer than its successors, even if a producer's clock was wrong.
     let mut times = Vec::new();
     for segments in logs {
         let mut time = i64::MAX;
         let mut times_of_log = Vec::new();
         for segment in segments.iter().rev() {
-            time = time.min(segment.youngest);
+            time = time.min(segment.max_timestamp);
             times_of_log.push(time);
         }
         times.push(times_of_log);
@@ -120,12 +120,12 @@ pub fn oldest_segments(logs: &[&[SegmentSize]], excess: Excess) -> Vec<Option<Of
 mod tests {
     use super::*;
 
-    /// Returns a log of segments with 10 bytes and 10 offsets each, whose youngest records have
+    /// Returns a log of segments with 10 bytes and 10 offsets each, whose newest records have
     /// these times.
     fn log(times: &[i64]) -> Vec<SegmentSize> {
         (1..)
             .zip(times)
-            .map(|(number, time)| SegmentSize { end: 10 * number, bytes: 10, youngest: *time })
+            .map(|(number, time)| SegmentSize { end: 10 * number, bytes: 10, max_timestamp: *time })
             .collect()
     }
 
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_disk_frees_space_only_if_that_is_needed_and_helps() {
-        for (used, expendable, relief) in [
+        for (used, deletable, expected) in [
             (8_500, 5_000, 0),
             (8_600, 5_000, 600),
             (8_600, 100, 100),
@@ -148,7 +148,7 @@ mod tests {
             (9_950, 70, 0),
         ] {
             let capacity = Capacity { used, free: 10_000 - used, reserve: 100, percent_max: 85 };
-            assert_eq!(capacity.amount_to_free(expendable), relief, "{expendable} of {used}");
+            assert_eq!(capacity.amount_to_free(deletable), expected, "{deletable} of {used}");
         }
     }
 

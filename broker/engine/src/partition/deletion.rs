@@ -288,8 +288,8 @@ impl<W: Waiter> Partition<W> {
         Ok(start)
     }
 
-    /// Records that the disk of a replica is under pressure. Returns whether the partition [lacks
-    /// headroom](RetentionContext::lacks_headroom), which allows a deletion.
+    /// Records that the disk of a replica is under pressure. Returns whether the partition [would
+    /// reject writes](RetentionContext::would_reject_writes), which allows a deletion.
     ///
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would
     /// remain. A replica that is down counts as having free space, or else a restart could cost

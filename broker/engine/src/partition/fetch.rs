@@ -147,7 +147,7 @@ impl FetchPass {
     }
 
     /// Returns whether the response has space for the records of another partition.
-    pub fn has_headroom(&self) -> bool {
+    pub fn has_space(&self) -> bool {
         let gets_first_batch = self.bytes == 0 && matches!(self.limits.reader, Reader::Consumer(_));
         !self.has_overflowed && (self.bytes < self.limits.bytes_max || gets_first_batch)
     }

@@ -72,7 +72,7 @@ impl<W: Waiter> Partition<W> {
         let mut from = from.max(self.offsets().start);
         let first_index = tier.remote_segments.partition_point(|segment| segment.end <= from);
         for segment in tier.remote_segments.range(first_index..) {
-            if segment.first > from || segment.youngest >= time {
+            if segment.first > from || segment.max_timestamp >= time {
                 break;
             }
             from = segment.end;
@@ -86,7 +86,7 @@ impl<W: Waiter> Partition<W> {
         let remote_segments = self.tier_with_remote_only_records()?.remote_segments.iter();
         remote_segments
             .take_while(|segment| segment.first < self.log.start_offset())
-            .map(|segment| segment.youngest)
+            .map(|segment| segment.max_timestamp)
             .max()
     }
 
@@ -96,17 +96,17 @@ impl<W: Waiter> Partition<W> {
         let tier = self.tier_with_remote_only_records()?;
         let at = tier.position_of(offset)?;
         let remote_segments = &tier.remote_segments;
-        let KnownSegment { first, end, youngest, .. } = remote_segments[at];
-        let oldest = remote_segments[at.saturating_sub(1)].youngest.min(youngest);
+        let KnownSegment { first, end, max_timestamp, .. } = remote_segments[at];
+        let oldest = remote_segments[at.saturating_sub(1)].max_timestamp.min(max_timestamp);
         let part = (offset.get() - first.get()) as f64 / (end.get() - first.get()) as f64;
-        let elapsed = (youngest.get().saturating_sub(oldest.get()) as f64 * part) as i64;
+        let elapsed = (max_timestamp.get().saturating_sub(oldest.get()) as f64 * part) as i64;
         let later = remote_segments
             .range(at + 1..)
             .take_while(|segment| segment.end <= self.log.start_offset());
         Some(Unread {
             offset,
             timestamp: TimestampMs(oldest.get().saturating_add(elapsed)),
-            youngest,
+            max_timestamp,
             later_bytes: later.map(|segment| u64::from(segment.bytes)).sum::<u64>()
                 + self.log.size_bytes(),
         })
@@ -173,13 +173,13 @@ mod tests {
     /// Returns a remote segment of ten records, whose largest timestamp is a hundred times its end.
     fn segment(first: i64) -> RemoteSegment {
         let end = Offset(first + 10);
-        let youngest = TimestampMs((first + 10) * 100);
+        let max_timestamp = TimestampMs((first + 10) * 100);
         RemoteSegment {
             epoch_range: EPOCH_RANGE,
             first: Offset(first),
             end,
             last_epoch: EPOCH,
-            youngest,
+            max_timestamp,
             bytes: 700,
         }
     }
@@ -254,6 +254,9 @@ mod tests {
     fn the_time_of_an_unread_record_comes_from_the_names_of_the_remote_segments() {
         let unread =
             listed(&[0, 10, 20, 30]).unread_in_remote_log(Offset(15)).expect("it is listed");
-        assert_eq!((unread.timestamp, unread.youngest), (TimestampMs(1_500), TimestampMs(2_000)));
+        assert_eq!(
+            (unread.timestamp, unread.max_timestamp),
+            (TimestampMs(1_500), TimestampMs(2_000))
+        );
     }
 }

@@ -93,7 +93,7 @@ pub struct RetentionContext {
     pub is_space_short: bool,
     /// True if the partition will accept no writes once the disks that are under pressure have
     /// filled up.
-    pub lacks_headroom: bool,
+    pub would_reject_writes: bool,
 }
 
 /// The relation of a log to the original.
@@ -198,7 +198,8 @@ fn start_for_limit<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Option<Offset> {
     let RetentionInputs { context, is_damaged, is_unlisted, offsets, .. } = *inputs;
-    let RetentionContext { policy, is_undeleted, is_space_short, lacks_headroom, .. } = context;
+    let RetentionContext { policy, is_undeleted, is_space_short, would_reject_writes, .. } =
+        context;
     // The sizes and timestamps of the segments may be wrong, or are not all known.
     if is_damaged || is_unlisted {
         return None;
@@ -220,7 +221,7 @@ fn start_for_limit<S: Iterator<Item = SegmentAge>>(
         DeletionReason::Budget(wanted) if policy.budget_bytes.is_some() => {
             limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)
         }
-        DeletionReason::Pressure(wanted) if policy.min_ms.is_some() && lacks_headroom => {
+        DeletionReason::Pressure(wanted) if policy.min_ms.is_some() && would_reject_writes => {
             limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)
         }
         DeletionReason::Budget(_)
@@ -230,7 +231,7 @@ fn start_for_limit<S: Iterator<Item = SegmentAge>>(
     }
 }
 
-/// Lowers `wanted` so that the records younger than `retention.min.ms` stay. Returns `None` if no
+/// Lowers `wanted` so that the records newer than `retention.min.ms` stay. Returns `None` if no
 /// segment is known to be older.
 fn limit_by_min_age<S: Iterator<Item = SegmentAge>>(
     wanted: Offset,
@@ -304,7 +305,7 @@ pub(super) fn next_offload<S: Iterator<Item = SegmentAge>>(
     }
     let age_ms = limits.ms?;
     let oldest_segment = segments().find(|segment| segment.end > local_start)?;
-    match oldest_segment.youngest {
+    match oldest_segment.max_timestamp {
         Some(timestamp) => Some(TimestampMs(timestamp.get().saturating_add(age_ms))),
         None => Some(DUE_NOW),
     }
@@ -329,7 +330,7 @@ pub(super) fn next_deletion<S: Iterator<Item = SegmentAge>>(
     let Some(oldest_segment) = segments().find(|segment| segment.end > start) else {
         return Some(DUE_NOW);
     };
-    let Some(timestamp) = oldest_segment.youngest else { return Some(DUE_NOW) };
+    let Some(timestamp) = oldest_segment.max_timestamp else { return Some(DUE_NOW) };
     if inputs.is_unlisted {
         return Some(DUE_NOW);
     }
@@ -356,7 +357,7 @@ fn end_of_older(
 ) -> Option<Offset> {
     let mut end = None;
     for segment in segments {
-        let Some(timestamp) = segment.youngest else { continue };
+        let Some(timestamp) = segment.max_timestamp else { continue };
         // A segment before the log start is deleted already, so its timestamp protects nothing.
         if segment.end > start && timestamp.get() >= time {
             break;
@@ -393,14 +394,14 @@ mod tests {
         DeletionReason::Leader(Offset(60)),
     ];
 
-    /// Ten segments of ten records and ten bytes. The youngest record of each has its end offset as
+    /// Ten segments of ten records and ten bytes. The newest record of each has its end offset as
     /// its timestamp.
     fn segments() -> impl Iterator<Item = SegmentAge> {
         (1..=10).map(|number| SegmentAge {
             end: Offset(10 * number),
             bytes: 10,
             live_bytes: 10,
-            youngest: Some(TimestampMs(10 * number)),
+            max_timestamp: Some(TimestampMs(10 * number)),
         })
     }
 
@@ -420,7 +421,7 @@ mod tests {
             context: RetentionContext {
                 policy,
                 date,
-                lacks_headroom: true,
+                would_reject_writes: true,
                 ..RetentionContext::default()
             },
             origin: LogOrigin::Original,
@@ -436,11 +437,11 @@ mod tests {
     const ROLE: i64 = -(NOT_LEADER as i64);
     const RANGE: i64 = -(ErrorCode::OffsetOutOfRange as i64);
 
-    type Fact = (&'static str, fn(&mut RetentionInputs), [i64; 6]);
+    type Scenario = (&'static str, fn(&mut RetentionInputs), [i64; 6]);
 
     /// Each fact, with the new log start for age, size, budget, pressure, a request and the leader.
     #[rustfmt::skip]
-    const TABLE: &[Fact] = &[
+    const TABLE: &[Scenario] = &[
         ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
         ("a follower", |inputs| inputs.origin = LogOrigin::Follower(NOT_LEADER), [ROLE, ROLE, ROLE, ROLE, ROLE, 60]),
         ("a link", |inputs| inputs.origin = LogOrigin::Linked, [POLICY, POLICY, POLICY, POLICY, POLICY, 60]),
@@ -453,8 +454,8 @@ mod tests {
         ("a slow follower", |inputs| (inputs.offsets.last_stable, inputs.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
         ("an untrusted clock", |inputs| inputs.context.date = None, [0, 0, 0, 0, 60, 0]),
         ("the same without a minimum", |inputs| (inputs.context.date, inputs.context.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
-        ("young records", |inputs| inputs.context.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
-        ("replicas with free space", |inputs| inputs.context.lacks_headroom = false, [60, 60, 60, 0, 60, 0]),
+        ("recent records", |inputs| inputs.context.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
+        ("replicas with free space", |inputs| inputs.context.would_reject_writes = false, [60, 60, 60, 0, 60, 0]),
         ("no limits", |inputs| inputs.context.policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() }, [0, 0, 0, 0, 60, 0]),
         ("only compaction", |inputs| inputs.context.policy.deletes = false, [POLICY, POLICY, POLICY, POLICY, POLICY, 0]),
         ("a size of zero", |inputs| inputs.context.policy.retention_bytes = Some(0), [60, 100, 60, 60, 60, 0]),
@@ -487,7 +488,7 @@ mod tests {
         ("an untrusted clock", |inputs| inputs.context.date = None, [50, 90]),
         ("a slow follower", |inputs| inputs.offsets.high_watermark = Offset(45), [45, 45]),
         ("an earlier offload", |inputs| inputs.offsets.local_start = Offset(80), [80, 90]),
-        ("young records", |inputs| inputs.context.policy.min_ms = Some(165), [70, 90]),
+        ("recent records", |inputs| inputs.context.policy.min_ms = Some(165), [70, 90]),
         ("no limits", |inputs| inputs.context.policy.local_retention = Some(LocalRetention::default()), [0, 90]),
     ];
 
@@ -515,12 +516,12 @@ mod tests {
             let most = age.max(size).max(budget).max(pressure);
             assert!(most <= offsets.high_watermark.get(), "{inputs:?}");
             assert!(budget.max(pressure) <= offsets.last_stable.get(), "{inputs:?}");
-            let is_barred =
+            let is_forbidden =
                 inputs.is_damaged || inputs.is_unlisted || inputs.origin != LogOrigin::Original;
-            assert!(most <= 0 || (!is_barred && context.policy.deletes), "{inputs:?}");
+            assert!(most <= 0 || (!is_forbidden && context.policy.deletes), "{inputs:?}");
             assert!(age.max(pressure) <= 0 || context.date.is_some(), "{inputs:?}");
-            let young_from = context.policy.min_ms.map_or(100, |ms| 200 - ms);
-            assert!(size.max(budget).max(pressure) <= young_from, "{inputs:?}");
+            let recent_from = context.policy.min_ms.map_or(100, |ms| 200 - ms);
+            assert!(size.max(budget).max(pressure) <= recent_from, "{inputs:?}");
         }
     }
 
@@ -547,9 +548,9 @@ mod tests {
         for (third, start, expected) in
             [(Some(999), 0, 20), (Some(999), 30, 60), (None, 0, 60), (Some(0), 0, 60)]
         {
-            let youngest = third.map(TimestampMs);
+            let max_timestamp = third.map(TimestampMs);
             let change = |segment: SegmentAge| match segment.end {
-                Offset(30) => SegmentAge { youngest, ..segment },
+                Offset(30) => SegmentAge { max_timestamp, ..segment },
                 _ => segment,
             };
             let mut inputs = permissive_inputs();

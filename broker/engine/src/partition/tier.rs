@@ -168,7 +168,7 @@ impl Tier {
         let live_offsets = segment.end.get() - self.log.start.max(segment.first).get();
         let live_bytes = (bytes as f64 * live_offsets as f64 / all_offsets as f64) as u64;
         let end = segment.end.min(local_start);
-        SegmentAge { end, bytes, live_bytes, youngest: Some(segment.youngest) }
+        SegmentAge { end, bytes, live_bytes, max_timestamp: Some(segment.max_timestamp) }
     }
 
     /// Returns the end of this leader's last upload, or 0.

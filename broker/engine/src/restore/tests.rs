@@ -136,7 +136,7 @@ fn run<M: Machine>(machine: &mut M, now: Now, input: M::Input) -> Vec<M::Output>
 
 /// Returns the machine that a restore makes of the records of a backup. Only the first partitions
 /// have logs.
-fn revived<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
+fn reloaded<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
     let backup = CoordinatorBackup {
         topic: topic(M::TOPIC),
         partition: FIRST,
@@ -151,13 +151,13 @@ fn revived<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
     machine
 }
 
-fn revived_groups(records: &[group::Record]) -> group::Coordinator {
+fn reloaded_groups(records: &[group::Record]) -> group::Coordinator {
     let mut old = group::Coordinator::new(GroupConfig::default());
     for record in records.iter() {
         old.apply(record);
     }
     let image = Image::default().apply(&backup().records);
-    revived(GroupConfig::default(), &Owners::new(&image).identify(old.backup_records()))
+    reloaded(GroupConfig::default(), &Owners::new(&image).identify(old.backup_records()))
 }
 
 fn commit(group: &str, topic: TopicName, offset: i64, at: i64) -> group::Record {
@@ -270,7 +270,7 @@ fn committed_offsets_are_capped_and_stay_with_their_topics() {
     let hidden = Trash::hidden_name(DELETED);
     let later = DELETED_AT + 1;
     let staged = commit("staged", logs.clone(), 1, later).staged(Producer::first(ProducerId(1)));
-    let groups = revived_groups(&[
+    let groups = reloaded_groups(&[
         commit("behind", logs.clone(), 30, later),
         commit("ahead", logs.clone(), 99, later),
         commit("moved", hidden.clone(), 40, DELETED_AT),
@@ -296,7 +296,7 @@ fn committed_offsets_are_capped_and_stay_with_their_topics() {
 fn the_retention_of_offsets_begins_with_the_restored_cluster() {
     let logs = topic("logs");
     let config = GroupConfig::default();
-    let mut groups = revived_groups(&[commit("g", logs.clone(), 30, DELETED_AT + 1)]);
+    let mut groups = reloaded_groups(&[commit("g", logs.clone(), 30, DELETED_AT + 1)]);
     let first = Now { wall: TimestampMs(1_700_000_000_000), ..Now::default() };
     run(&mut groups, first, group::Input::Tick);
     assert_eq!(committed(&groups, "g", &logs).map(|it| it.committed), Some(first.wall));
@@ -319,7 +319,7 @@ fn a_share_group_returns_with_its_partitions_and_without_members() {
         Entry::Member(MemberId::new("old"), Some(Default::default())),
     ];
     let mut groups =
-        revived_groups(&entries.map(|it| group::Record::Share(id.clone(), Box::new(it))));
+        reloaded_groups(&entries.map(|it| group::Record::Share(id.clone(), Box::new(it))));
     let caller = Caller {
         group: id,
         member: MemberId::new("new"),
@@ -358,7 +358,7 @@ fn a_share_partition_continues_at_its_start_offset_in_any_epoch() {
         };
         let mut old = share::Coordinator::new(config.clone());
         old.apply(&share::Record::Snapshot(key.clone(), Some(state)));
-        let mut states: share::Coordinator = revived(config.clone(), &old.start_offsets());
+        let mut states: share::Coordinator = reloaded(config.clone(), &old.start_offsets());
         let epoch_starts = vec![EpochStart { epoch: 1, offset: 0 }];
         let read = share::Request::Read { leader_epoch: 1, epoch_starts };
         let read = share::Input::Request(Ticket(1), key.clone(), read);

@@ -15,7 +15,7 @@ pub enum Input {
     /// A request about one share-partition.
     Request(Ticket, Key, Request),
     /// Writes snapshots of the states after a key, as many as fit into a batch, so that earlier
-    /// records can be pruned. Deletes the states of topics that are gone for good.
+    /// records can be pruned. Deletes the states of topics that are permanently gone.
     Checkpoint(Ticket, Option<Key>, Arc<Image>),
     /// Time has passed. This machine has no timers.
     Tick,

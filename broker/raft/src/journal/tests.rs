@@ -202,7 +202,7 @@ fn on_a_full_disk_votes_and_small_entries_use_the_headroom() {
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     disk.inject(Fault::Allocate, 1);
     let free_bytes = journal.reserve(4_000);
-    assert!(free_bytes >= SMALL.headroom_bytes, "{free_bytes} bytes of room");
+    assert!(free_bytes >= SMALL.headroom_bytes, "{free_bytes} bytes are free");
     disk.set_capacity(Some(0));
     assert_eq!(journal.reserve(4_000), free_bytes, "a full disk adds no space");
     write(&mut journal, &[JournalRecord::Vote(Vote::new(9, me())), entry(0, 50)]);
@@ -215,7 +215,7 @@ fn without_space_for_a_new_segment_the_old_one_continues() {
     let disk = MemDisk::new();
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     journal.reserve(10_000);
-    // Make the disk as full as the files are now: there is room within them, but not for another
+    // Make the disk as full as the files are now: there is space within them, but not for another
     // file.
     let full: u64 = disk
         .list(Path::new(DIR))

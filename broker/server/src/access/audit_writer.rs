@@ -64,7 +64,7 @@ pub(crate) async fn check(config: &config::Audit) -> Result<(), String> {
     }
     let written = if file.is_empty() { Ok(()) } else { append(file, "").await };
     written.map_err(|error| {
-        format!("to {file}: {error}. Correct audit.log.file, or the permissions of its folder")
+        format!("to {file}: {error}. Correct audit.log.file, or the permissions of its directory")
     })
 }
 

@@ -212,7 +212,7 @@ impl Activity {
         }
     }
 
-    /// Returns the memory pool that pays for the entry.
+    /// Returns the memory pool in which the entry is reserved.
     pub(super) fn memory_pool(&self) -> &MemoryPool {
         self.reservation.memory_pool()
     }
@@ -365,10 +365,10 @@ mod tests {
         };
         let invent = |number: u32| track("User:eve", number % 100 + 1, &format!("{number:x<200}"));
         let mut guards: Vec<_> = (0..10_000).map(invent).collect();
-        guards.push(track("User:ada", 1, "honest"));
+        guards.push(track("User:ada", 1, "benign"));
         let list = clients.list(now, |_| true, |_| true);
         assert!((100..1_000).contains(&list.len()), "{}", list.len());
-        assert!(list.iter().any(|activity| activity.client_id == "honest"));
+        assert!(list.iter().any(|activity| activity.client_id == "benign"));
         assert_eq!(list.iter().filter(|activity| activity.client_id == OTHERS).count(), 1);
         assert_eq!(
             list.iter().map(|activity| activity.connections as usize).sum::<usize>(),

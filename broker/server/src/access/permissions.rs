@@ -187,7 +187,7 @@ impl Permissions {
     }
 
     /// Returns whether the client has the permission of a node. Nothing is recorded, because this
-    /// only decides who pays for a request.
+    /// only decides which tenant a request counts against.
     pub(crate) fn may_act_as_node(&self) -> bool {
         self.allows(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
     }

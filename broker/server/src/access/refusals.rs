@@ -6,7 +6,7 @@
 //! type passwords into the wrong field.
 //!
 //! In the other tables each user has limits of its own, and so cannot hide the refusals of another.
-//! No memory pool pays for these tables: an unauthenticated client with many addresses would use up
+//! These tables count in no memory pool: an unauthenticated client with many addresses would use up
 //! the budget of the legitimate clients.
 
 use std::collections::BTreeMap;

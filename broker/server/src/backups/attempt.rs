@@ -18,7 +18,7 @@ use super::backup_generation::BackupGeneration;
 use super::compute;
 use super::snapshot::{self, Step};
 use crate::logs::remote::upload::is_uploaded;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 
 /// The responses of the brokers to a step.
 pub(super) type Responses = Vec<(NodeId, Bytes)>;
@@ -107,7 +107,7 @@ impl<'a> Attempt<'a> {
                 .map_err(|error| error.to_string());
         }
         let peers = &self.backups.node.peers;
-        let task = ("backups", Lane::Shared);
+        let task = ("backups", ConnectionClass::Shared);
         let call = Box::pin(peers.call_with_extra_timeout(task, to, (request, 0), step.limit()));
         let reply = timeout(step.limit(), call).await.map_err(|elapsed| elapsed.to_string())?;
         let reply = reply.map_err(|code| code.to_string())?;

@@ -43,7 +43,7 @@ impl EarlierData {
             return Ok(Some(Self::Backups(newest.cluster_id)));
         }
         let page = match Pages::new(store, REMOTE_SEGMENTS_PREFIX, Retries::FEW).next_page().await {
-            // An empty folder refuses this, because it may not be mounted.
+            // An empty directory refuses this, because it may not be mounted.
             Err(error) if error.kind == StoreErrorKind::Refused => None,
             page => page?,
         };

@@ -149,7 +149,7 @@ impl Listing {
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
         // Without a trusted clock, no backup counts as old.
-        let is_young = |time: TimestampMs| {
+        let is_recent = |time: TimestampMs| {
             date.is_none_or(|now| now.get().saturating_sub(time.get()) <= keep_ms)
         };
         let mut own = Vec::from_iter(self.0.keys().rev().filter(|name| name.is_own(remote)));
@@ -158,7 +158,7 @@ impl Listing {
         let mut kept = BTreeSet::new();
         kept.extend(own.first().copied());
         for (rank, name) in self.restorable(remote).take(RECENT).enumerate() {
-            if rank == 0 || is_young(name.time) {
+            if rank == 0 || is_recent(name.time) {
                 kept.insert(name);
             }
         }
@@ -171,7 +171,7 @@ impl Listing {
             }
             // The time comes from the metadata, where a claim renews it.
             let has_just_ended =
-                remote.backup_generation(name.series).is_some_and(|last| is_young(last.time));
+                remote.backup_generation(name.series).is_some_and(|last| is_recent(last.time));
             let is_wanted =
                 kept_series.len() < KEPT_MAX && (kept_series.len() <= series_min || has_just_ended);
             if is_wanted && !kept_series.contains(&name.series) {

@@ -29,7 +29,7 @@ pub(crate) async fn run(backups: &Backups) -> Vec<String> {
         timeout(PROBE_TIMEOUT, try_each_request(bucket, &key, &mut failures)).await.is_ok();
     if !has_ended {
         failures.push(format!(
-            "the store has not responded within {} s; check remote.store.endpoint and the network, or the folder's mount",
+            "the store has not responded within {} s; check remote.store.endpoint and the network, or the directory's mount",
             PROBE_TIMEOUT.as_secs()
         ));
     }
@@ -47,7 +47,7 @@ async fn try_each_request(bucket: &Bucket, key: &str, failures: &mut Vec<String>
     }
     if listed.is_some_and(|objects| objects.iter().all(|object| object.key != key)) {
         failures.push(format!(
-            "the listing lacks the new object {key}; use a store that lists each completed write, and mount a folder without lookup caches"
+            "the listing lacks the new object {key}; use a store that lists each completed write, and mount a directory without lookup caches"
         ));
     }
     let read = record_failure(bucket.get(key, 0..CONTENT.len() as u64).await, failures);

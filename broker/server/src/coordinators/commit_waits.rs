@@ -64,10 +64,10 @@ impl CommitWaits {
             meters.evicted_at = end;
             meters.by_connection.retain(|_, meter| meter.may_be_limited(end));
         }
-        let has_headroom = meters.by_connection.len() < CONNECTIONS_MAX;
+        let has_capacity = meters.by_connection.len() < CONNECTIONS_MAX;
         match meters.by_connection.get_mut(&connection) {
             Some(meter) if meter.group == group => meter.record(start, end),
-            _ if has_headroom && group.len() <= GROUP_BYTES_MAX => {
+            _ if has_capacity && group.len() <= GROUP_BYTES_MAX => {
                 let meter = Meter { group, window_start: end, last_end: end, ..Meter::default() };
                 meters.by_connection.insert(connection, meter);
             }

@@ -57,8 +57,8 @@ impl Groups {
 }
 
 impl Coordinators {
-    /// Like [`Groups::call`], for a client. Its tenant pays for the growth of the group, and gets
-    /// an error that clients retry if it cannot.
+    /// Like [`Groups::call`], for a client. Its tenant reserves memory for the growth of the group,
+    /// and gets an error that clients retry if it cannot.
     pub(crate) fn call_group<A: TypedRequest>(
         &self,
         tenant: &Tenant,

@@ -1,5 +1,5 @@
 //! The memory reservations for groups and transactional ids. The tenant that has last made one of
-//! them grow pays for all of it.
+//! them grow owns its whole reservation.
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a
 //! request that would add to it is refused. The reservations are soft state: after a coordinator
@@ -60,8 +60,8 @@ impl Reservations {
         self.is_stale.store(true, Ordering::Release);
     }
 
-    /// Reserves memory for the ids that a coordinator has loaded, unless a tenant still pays for
-    /// them.
+    /// Reserves memory for the ids that a coordinator has loaded, unless a tenant still has a
+    /// reservation for them.
     pub(super) fn inherit(&self, footprints: Vec<(Arc<str>, usize)>) {
         for (id, bytes) in footprints {
             self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(CATEGORY, bytes));
@@ -81,7 +81,7 @@ impl Reservations {
         let fits = match known.map(StoredReservation::memory_pool) {
             _ if self.stored.is_inherited(&memory_pool) => true,
             // Inherited state has already taken its headroom from this tenant.
-            Some(payer) if payer.tenant() == tenant || self.stored.is_inherited(payer) => {
+            Some(owner) if owner.tenant() == tenant || self.stored.is_inherited(owner) => {
                 self.stored.admits_growth(&memory_pool, more)
             }
             _ => self.stored.admits_new(&memory_pool, bytes),
@@ -94,13 +94,13 @@ impl Reservations {
     }
 
     /// Like [`Self::grow`], for state whose size is known, and which often shrinks again. Without a
-    /// tenant, the last payer pays.
+    /// tenant, the reservation keeps its owner.
     pub(super) fn grow_to(&self, id: &Arc<str>, bytes: usize, tenant: Option<&Tenant>) -> bool {
         let known =
             self.by_id.lock().get(id).map(|held| (held.bytes(), held.memory_pool().clone()));
         let more = bytes.saturating_sub(known.as_ref().map_or(0, |(reserved, _)| *reserved));
-        let payer = tenant.or_else(|| known.as_ref().map(|(_, memory_pool)| memory_pool.tenant()));
-        payer.is_none_or(|payer| self.grow(id, more, payer))
+        let owner = tenant.or_else(|| known.as_ref().map(|(_, memory_pool)| memory_pool.tenant()));
+        owner.is_none_or(|owner| self.grow(id, more, owner))
     }
 
     /// Sets each reservation that may be wrong to the footprint of its id, and drops those of ids

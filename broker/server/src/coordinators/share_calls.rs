@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Coordinators;
 use crate::auto_creation::TopicCreator;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 
 /// The first delay before a request is repeated. It doubles up to [`BACKOFF_MAX`]. New metadata
 /// ends it at once.
@@ -181,7 +181,7 @@ async fn call_remote(
 /// Sends a request to the coordinator of a group's members.
 pub(crate) async fn call_group_coordinator<R: Call>(
     coordinators: &Coordinators,
-    lane: Lane,
+    class: ConnectionClass,
     group: &str,
     request: &R,
     version: i16,
@@ -193,7 +193,7 @@ pub(crate) async fn call_group_coordinator<R: Call>(
         .ok_or(ErrorCode::GroupIdNotFound)?
         .1;
     let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    Box::pin(coordinators.node.peers.call_in_lane("peer", lane, leader, request, version)).await
+    Box::pin(coordinators.node.peers.call_in_class("peer", class, leader, request, version)).await
 }
 
 /// Converts the error code of a response.

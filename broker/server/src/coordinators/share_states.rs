@@ -93,7 +93,7 @@ impl Coordinators {
             .collect()
     }
 
-    /// Returns whether a share coordinator has a state of a topic that is gone for good. This
+    /// Returns whether a share coordinator has a state of a topic that is permanently gone. This
     /// visits all of its states.
     pub(crate) fn has_share_orphans(&self, index: PartitionIndex) -> bool {
         let image = self.node.image();

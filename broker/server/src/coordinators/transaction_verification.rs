@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::Coordinators;
 use super::transactions::by_topic;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 use crate::scheduling::Tenant;
 
 /// The first version that brokers send to each other, and that supports `verify_only` (KIP-890).
@@ -76,9 +76,10 @@ impl Coordinators {
         let request = to_request(asked, adds);
         // The response waits for the markers of the previous transaction, which its tenant can
         // delay.
-        let lane = Lane::Tenant(tenant.clone());
+        let class = ConnectionClass::Tenant(tenant.clone());
         let peers = &self.node.peers;
-        let call = peers.call_in_lane("transactions", lane, coordinator, &request, BROKER_VERSION);
+        let call =
+            peers.call_in_class("transactions", class, coordinator, &request, BROKER_VERSION);
         // If this broker is cut off, the client's retry finds that its lease has ended.
         let limit = self.node.config().node.broker_session_timeout;
         let Ok(Ok(response)) = timeout(limit, call).await else {

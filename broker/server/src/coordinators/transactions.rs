@@ -26,9 +26,9 @@ impl Transactions {
         self.call_for(None, request)
     }
 
-    /// Like [`Self::call`]. The tenant pays for a new id and for the partitions of a transaction,
-    /// and gets an error that clients retry if it cannot. Without a tenant, the id's last payer
-    /// does.
+    /// Like [`Self::call`]. The tenant reserves memory for a new id and for the partitions of a
+    /// transaction, and gets an error that clients retry if it cannot. Without a tenant, the owner
+    /// of the id's reservation does.
     pub(crate) fn call_for<A: TypedRequest>(
         &self,
         tenant: Option<&Tenant>,

@@ -137,7 +137,8 @@ impl Coordinators {
         let policy = self.partitions.policy(&hosted.id.topic, config);
         let first = unread.map(|unread| {
             let later_bytes = unread.later_bytes as i64;
-            let until_older = |ms| unread.youngest.get().saturating_add(ms).saturating_sub(now);
+            let until_older =
+                |ms| unread.max_timestamp.get().saturating_add(ms).saturating_sub(now);
             let kept = policy.min_ms.map(until_older);
             let by_time = policy.retention_ms.map(until_older);
             let by_size = policy

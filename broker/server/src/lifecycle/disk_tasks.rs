@@ -243,19 +243,19 @@ fn remove(
 ) -> io::Result<()> {
     let dir = &broker.partitions.dirs[log_dir].store;
     let renamed = match dir.retire(id, reason, broker.node.platform.random.uuid()) {
-        Ok(folder) => Some(folder),
+        Ok(subdir) => Some(subdir),
         // An earlier attempt may have renamed it.
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         Err(error) => return Err(error),
     };
     release_name(broker, log_dir, id);
-    let Some(folder) = renamed else { return Ok(()) };
+    let Some(subdir) = renamed else { return Ok(()) };
     if reason == RetireReason::Delete {
-        dir.remove(&folder)?;
+        dir.remove(&subdir)?;
     } else {
         warn!(
             partition = %id,
-            folder = folder.name(),
+            directory = subdir.name(),
             "set aside a partition on disk that belongs to no topic, or is damaged"
         );
     }

@@ -357,7 +357,7 @@ async fn open_controller(
         cluster_id: logs.cluster_id().map(Arc::from),
         snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
         // If other controllers are configured, they all bootstrap the cluster together.
-        founders: initial_voters(config, &identity, metadata.initial.as_ref()),
+        initial_voters: initial_voters(config, &identity, metadata.initial.as_ref()),
         adopted: metadata.adopted.clone(),
         endpoints: identity.endpoints,
         addresses: addresses(config),

@@ -18,7 +18,7 @@ use super::disk_tasks::{self, DiskTask, Finished};
 use super::reconciler::Reconciler;
 use super::undelete::why_unverified;
 use crate::logs::Partitions;
-use crate::logs::damage::conditions::PendingFolder;
+use crate::logs::damage::conditions::PendingDir;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::{HostedPartition, Partition};
 use crate::logs::topic::log_config;
@@ -65,9 +65,9 @@ impl DiskTasks {
 impl Reconciler {
     /// Queues a task, which starts at the end of the pass.
     pub(super) fn queue(&mut self, id: &TopicPartition, log_dir: LogDirId, task: DiskTask) {
-        let mut pending = self.broker.partitions.pending_folders.lock();
-        let has_failed = pending.get(id).is_some_and(|folder| folder.has_failed);
-        pending.insert(id.clone(), PendingFolder { log_dir, has_failed });
+        let mut pending = self.broker.partitions.pending_dirs.lock();
+        let has_failed = pending.get(id).is_some_and(|pending_dir| pending_dir.has_failed);
+        pending.insert(id.clone(), PendingDir { log_dir, has_failed });
         self.disk_tasks.busy.insert(id.clone());
         *self.disk_tasks.logs_being_added.entry(log_dir).or_default() +=
             usize::from(task.adds_a_log());
@@ -93,7 +93,7 @@ impl Reconciler {
             running.spawn(disk_tasks::run(broker, key.log_dir, Arc::clone(semaphore), tasks));
         }
         // A partition that got another task in this pass stays pending.
-        let mut pending = self.broker.partitions.pending_folders.lock();
+        let mut pending = self.broker.partitions.pending_dirs.lock();
         for id in std::mem::take(ended) {
             if !busy.contains(&id) {
                 pending.remove(&id);
@@ -106,7 +106,7 @@ impl Reconciler {
     pub(super) fn retry_tasks(&mut self) {
         for (id, task) in std::mem::take(&mut self.disk_tasks.failed) {
             self.disk_tasks.end(&id);
-            let pending = self.broker.partitions.pending_folders.lock().get(&id).copied();
+            let pending = self.broker.partitions.pending_dirs.lock().get(&id).copied();
             let must_repeat = task.is_removal() || matches!(task, DiskTask::Restore(..));
             if must_repeat && let Some(pending) = pending {
                 self.queue(&id, pending.log_dir, task);
@@ -259,7 +259,7 @@ impl Reconciler {
     /// Logs the first failure of a partition's task, and has the controller told about it.
     fn record_failure(&self, id: &TopicPartition, why: &std::io::Error) {
         let partitions = &self.broker.partitions;
-        if let Some(pending) = partitions.pending_folders.lock().get_mut(id)
+        if let Some(pending) = partitions.pending_dirs.lock().get_mut(id)
             && !pending.has_failed
         {
             pending.has_failed = true;

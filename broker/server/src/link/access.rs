@@ -121,7 +121,7 @@ pub(super) fn check_grant(
         return Ok(());
     }
     let image = manager.node.image();
-    for link in governed_links(manager, &image).filter(|link| Some(*link) != except) {
+    for link in source_authorized_links(manager, &image).filter(|link| Some(*link) != except) {
         let topics = linked_topics(link, &image).map(|(topic, _)| topic.name.as_str());
         if grants_access((pattern, entry), topics) {
             return Err(refusal(link));
@@ -136,7 +136,7 @@ pub(crate) fn check_deleted_acls(
     filter: &AclFilter,
 ) -> Result<(), ApiError> {
     let image = manager.node.image();
-    for link in governed_links(manager, &image) {
+    for link in source_authorized_links(manager, &image) {
         let mut denials = image.acls().matching(filter);
         denials.retain(|(_, entry)| entry.permission == Permission::Deny);
         if denials.into_iter().any(|acl| image.links().owner(&LinkedItem::Acl(acl)) == Some(link)) {
@@ -147,7 +147,10 @@ pub(crate) fn check_deleted_acls(
 }
 
 /// Returns the links whose source decides who has access.
-fn governed_links<'a>(manager: &LinkManager, image: &'a Image) -> impl Iterator<Item = &'a str> {
+fn source_authorized_links<'a>(
+    manager: &LinkManager,
+    image: &'a Image,
+) -> impl Iterator<Item = &'a str> {
     let links = image.links();
     let is_checked = !manager.node.config().links.link_allow_wider_access;
     links.iter().map(|link| link.spec.name.as_str()).filter(move |link| {

@@ -73,9 +73,9 @@ fn led(manager: &LinkManager, source: &LinkSource) -> Vec<LedPartition> {
             continue;
         };
         if linked.state.is_copy() && linked.stopped.is_none() {
-            let mine = topic.numbered().filter(|(_, one)| one.leader == Some(manager.node.id));
-            let mine = mine.filter_map(|(index, _)| hosted.partition(index));
-            led.extend(mine.map(|hosted| (Arc::clone(hosted), linked.clone())));
+            let led_here = topic.numbered().filter(|(_, one)| one.leader == Some(manager.node.id));
+            let led_here = led_here.filter_map(|(index, _)| hosted.partition(index));
+            led.extend(led_here.map(|hosted| (Arc::clone(hosted), linked.clone())));
         }
     }
     let keys: BTreeSet<_> = led.iter().map(|(hosted, _)| hosted.key()).collect();

@@ -100,7 +100,7 @@ impl Following {
     }
 
     /// Sets the number of fetchers for each leader and log dir. If it changes, the partitions are
-    /// spread anew.
+    /// spread again.
     pub(crate) fn set_fetchers(&self, fetchers: usize) {
         let mut placement = self.placement.lock();
         if std::mem::replace(&mut placement.fetchers, fetchers).max(1) == fetchers {

@@ -462,9 +462,9 @@ pub(crate) mod tests {
             now: TimestampMs(0),
         };
         let files = OpenFiles::new(AnyDisk::OS, Budget::default());
-        let folder = dir.path().join(id.to_string());
-        std::fs::create_dir(&folder).expect("a directory");
-        let opened = Log::open(&files, &folder, LogConfig::default(), opening);
+        let partition_dir = dir.path().join(id.to_string());
+        std::fs::create_dir(&partition_dir).expect("a directory");
+        let opened = Log::open(&files, &partition_dir, LogConfig::default(), opening);
         let (log, _) = opened.expect("an empty log");
         let mut partition = Partition::new(id.clone(), topic_id, log);
         partition.become_leader(

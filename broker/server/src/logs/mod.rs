@@ -57,7 +57,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinError;
 
 use self::by_dir::ByDir;
-use self::damage::conditions::PendingFolder;
+use self::damage::conditions::PendingDir;
 use self::damage::read_checks::ReadChecks;
 use self::dirs::moves::Moves;
 use self::dirs::{LogDirId, LogDirs};
@@ -88,7 +88,7 @@ pub struct Partitions {
     /// True while partitions may still be opened, created and removed. Locked during such a change,
     /// so that a shutdown cannot run at the same time.
     pub(crate) may_change: RwLock<bool>,
-    pub(crate) pending_folders: Mutex<BTreeMap<TopicPartition, PendingFolder>>,
+    pub(crate) pending_dirs: Mutex<BTreeMap<TopicPartition, PendingDir>>,
     /// The partitions that have left the registry, but whose directories have not been renamed yet.
     pub(crate) retired: Mutex<BTreeMap<TopicPartition, Arc<HostedPartition>>>,
     /// The undeleted partitions that this broker leads, and in which a transaction from before the
@@ -139,7 +139,7 @@ impl Partitions {
             evictable: Mutex::default(),
             dirs,
             may_change: RwLock::new(true),
-            pending_folders: Mutex::default(),
+            pending_dirs: Mutex::default(),
             retired: Mutex::default(),
             undeleted: Mutex::default(),
             following: Following::default(),

@@ -98,7 +98,7 @@ impl Search<'_> {
     }
 
     /// Finds the first record with the largest timestamp.
-    pub(crate) async fn youngest(&self) -> Found {
+    pub(crate) async fn with_max_timestamp(&self) -> Found {
         // This waits for the listing, and fails if a remote segment is missing.
         if let Some(found) = self.first_in_whole_log(TimestampMs(i64::MAX)).await? {
             return Ok(Some(found));

@@ -10,7 +10,7 @@ use super::Partitions;
 use super::hosted::{HostedPartition, Partition};
 
 /// Lowers the checkpoints of a log to its new end.
-type Lower<'a> = &'a dyn Fn(Offset) -> io::Result<()>;
+type LowerCheckpoints<'a> = &'a dyn Fn(Offset) -> io::Result<()>;
 
 impl Partitions {
     /// Runs `truncate` on a thread that may block, and returns the new log end offset. If the disk
@@ -21,7 +21,9 @@ impl Partitions {
         truncate: F,
     ) -> Result<Offset, String>
     where
-        F: FnOnce(&mut Partition, Lower<'_>) -> Result<Offset, TruncationError> + Send + 'static,
+        F: FnOnce(&mut Partition, LowerCheckpoints<'_>) -> Result<Offset, TruncationError>
+            + Send
+            + 'static,
     {
         let replica = Arc::clone(hosted);
         let work = move |partitions: &Arc<Self>| -> Result<Offset, TruncationError> {

@@ -1,7 +1,7 @@
 //! The reserve of connections for the operator, who must get in while clients are refused.
 //!
 //! Only its first request identifies a client. So a connection beyond a limit is accepted
-//! on probation. It stays only if it names Sapwood's client, and neither writes nor reads records.
+//! provisionally. It stays only if it names Sapwood's client, and neither writes nor reads records.
 //! Anyone can claim that name, so a full reserve closes an older connection for each new one.
 
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use protocol::{ApiKey, codec, header};
 use tokio::sync::Notify;
 
 /// The time within which such a connection must send its first request, and log in.
-pub(super) const PROBATION: Duration = Duration::from_secs(2);
+pub(super) const IDENTIFICATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The size of the largest ApiVersions request that is decoded to find the client's software.
 const HANDSHAKE_BYTES_MAX: usize = 1 << 10;
@@ -34,7 +34,7 @@ pub(super) struct AdminReserve(Vec<Arc<ReservedSlot>>);
 #[derive(Debug)]
 pub(super) struct ReservedSlot {
     ip: IpAddr,
-    has_passed_probation: AtomicBool,
+    is_identified: AtomicBool,
     eviction: Notify,
 }
 
@@ -53,7 +53,7 @@ impl AdminReserve {
         }
         let reserved_slot = Arc::new(ReservedSlot {
             ip,
-            has_passed_probation: AtomicBool::new(false),
+            is_identified: AtomicBool::new(false),
             eviction: Notify::new(),
         });
         self.0.push(Arc::clone(&reserved_slot));
@@ -65,22 +65,22 @@ impl AdminReserve {
         self.0.retain(|other| !Arc::ptr_eq(other, reserved_slot));
     }
 
-    /// Evicts the oldest connection on probation, so that a flood of silent ones spares the
+    /// Evicts the oldest unidentified connection, so that a flood of silent ones spares the
     /// operator's. Without such a connection, it evicts the oldest.
     fn evict_one_of(&mut self, ip: IpAddr) {
         let of_address = self.0.iter().enumerate().filter(|(_, slot)| slot.ip == ip);
-        let oldest = of_address.min_by_key(|(index, slot)| (slot.has_passed_probation(), *index));
+        let oldest = of_address.min_by_key(|(index, slot)| (slot.is_identified(), *index));
         let index = oldest.expect("the address has a connection").0;
         self.0.remove(index).eviction.notify_one();
     }
 }
 
 impl ReservedSlot {
-    /// Returns whether the connection may send this request. Its first one ends the probation.
+    /// Returns whether the connection may send this request. Its first one identifies it.
     pub(super) fn serves(&self, request: &Bytes) -> bool {
         let mut frame = request.clone();
         let Ok(head) = header::decode_request_head(&mut frame) else { return false };
-        if self.has_passed_probation() {
+        if self.is_identified() {
             return !matches!(
                 head.key(),
                 Some(ApiKey::Produce | ApiKey::Fetch | ApiKey::ShareFetch)
@@ -93,7 +93,7 @@ impl ReservedSlot {
             .and_then(|body| body.decode());
         let is_ours =
             handshake.is_ok_and(|request| request.client_software_name.as_str() == SOFTWARE_NAME);
-        self.has_passed_probation.store(is_ours, Ordering::Relaxed);
+        self.is_identified.store(is_ours, Ordering::Relaxed);
         is_ours
     }
 
@@ -102,8 +102,8 @@ impl ReservedSlot {
         self.eviction.notified().await;
     }
 
-    fn has_passed_probation(&self) -> bool {
-        self.has_passed_probation.load(Ordering::Relaxed)
+    fn is_identified(&self) -> bool {
+        self.is_identified.load(Ordering::Relaxed)
     }
 }
 
@@ -112,10 +112,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_from_any_address_spares_a_connection_that_has_passed() {
+    fn a_flood_from_any_address_spares_an_identified_connection() {
         let mut reserve = AdminReserve::default();
         let operator = reserve.add([10, 0, 0, 1].into());
-        operator.has_passed_probation.store(true, Ordering::Relaxed);
+        operator.is_identified.store(true, Ordering::Relaxed);
         for _ in 0..100 {
             for host in 1..20 {
                 reserve.add([10, 0, 0, host].into());

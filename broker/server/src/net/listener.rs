@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tracing::{debug, info, warn};
 
-use super::admin_reserve::PROBATION;
+use super::admin_reserve::IDENTIFICATION_TIMEOUT;
 use super::connection::{Closed, Connection, Limits, RequestHandler};
 use super::permit::{ConnectionCounts, ConnectionPermit, TLS_SLOTS};
 use super::tls::ServerTls;
@@ -160,7 +160,7 @@ pub(crate) fn spawn_connection<S>(
             if usage.limit == Limit::ConnectionRate && !address.ip().is_loopback() {
                 return record_refusal(usage, &shared.metrics, &shared.refusals);
             }
-            limits.first_request = limits.first_request.min(PROBATION);
+            limits.first_request = limits.first_request.min(IDENTIFICATION_TIMEOUT);
             exceeded = Some(Box::new((usage, Arc::clone(&shared.refusals))));
             (Duration::ZERO, shared.counts.enter_reserve(address.ip()))
         }
@@ -208,11 +208,11 @@ pub(crate) fn spawn_connection<S>(
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
         report(address, &closed);
-        let has_failed_probation = matches!(
+        let is_refused = matches!(
             closed,
             Closed::OverLimit | Closed::FirstRequestTimeout | Closed::AuthenticationTimeout
         );
-        if has_failed_probation && let Some(exceeded) = exceeded {
+        if is_refused && let Some(exceeded) = exceeded {
             let (usage, refusals) = *exceeded;
             record_refusal(usage, &metrics, &refusals);
         }

@@ -32,8 +32,8 @@ impl PartialRequest {
 
     /// Counts bytes that have arrived.
     pub(super) fn advance(&mut self, bytes: usize, now: Instant) {
-        let earned = Duration::from_secs_f64(bytes as f64 / self.bytes_per_second);
-        self.on_time_until = now.min(self.on_time_until + earned);
+        let allowed_time = Duration::from_secs_f64(bytes as f64 / self.bytes_per_second);
+        self.on_time_until = now.min(self.on_time_until + allowed_time);
     }
 
     /// Resets its lag, because the broker has not been reading.

@@ -8,7 +8,7 @@
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
 //! - Two nodes that disagree have no majority, and neither trusts its clock.
 //! - A single node has nothing to compare with, and trusts its own clock. After a jump forward, it
-//!   first waits for a producer's timestamp that agrees, or for `CORRECTION`.
+//!   first waits for a producer's timestamp that agrees, or for `CORRECTION_TIME`.
 //!
 //! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of
 //! the wall clock is detected at once.
@@ -16,7 +16,7 @@
 //! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on
 //! one node, and just afterwards another node's clock jumps to the same wrong time. The two then
 //! seem to agree, although they never did. So a new majority counts only if it is unanimous or has
-//! lasted for `SETTLING`.
+//! lasted for `SETTLING_TIME`.
 //!
 //! While its own clock is wrong, a node also timestamps new records and commits with the majority's
 //! time (`ClockCheck::correct`): with a timestamp in the past, they would expire at once on a node
@@ -36,14 +36,14 @@ pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
 /// The time that it takes for a clock's old readings to drop out of the comparisons after the clock
 /// is set.
-const SETTLING: Duration = Duration::from_secs(20);
+const SETTLING_TIME: Duration = Duration::from_secs(20);
 
 /// The time that a time service gets to correct the only clock after it has jumped forward. The
 /// machine may also have been suspended.
-const CORRECTION: Duration = Duration::from_secs(900);
+const CORRECTION_TIME: Duration = Duration::from_secs(900);
 
 /// The minimum number of clocks for a unanimous majority, which is trusted without waiting for
-/// [`SETTLING`].
+/// [`SETTLING_TIME`].
 const UNANIMOUS_MIN: usize = 3;
 
 /// Compares this node's wall clock with the clocks of the other nodes.
@@ -64,13 +64,13 @@ const NO_MAJORITY: i64 = i64::MIN;
 
 /// A node assumes that it is alone after this many consecutive responses that report no other
 /// node's clock. A new active controller has heard from all nodes by then.
-const UNHEARD_MAX: u32 = 5;
+const EMPTY_COMPARISONS_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
 enum State {
-    /// The clock has not been compared since the start. `unheard` counts the consecutive responses
-    /// that reported no other clock.
-    Unknown { unheard: u32 },
+    /// The clock has not been compared since the start. `empty_comparisons` counts the consecutive
+    /// responses that reported no other clock.
+    Unknown { empty_comparisons: u32 },
     /// The broker has no other clock to compare with. The value is the last reading that it
     /// trusted.
     Alone(Now),
@@ -111,7 +111,7 @@ impl Skew {
 
 impl Default for ClockCheck {
     fn default() -> Self {
-        let state = Mutex::new(State::Unknown { unheard: 0 });
+        let state = Mutex::new(State::Unknown { empty_comparisons: 0 });
         let majority_began_ms = AtomicI64::new(NO_MAJORITY);
         Self {
             state,
@@ -126,7 +126,7 @@ impl ClockCheck {
     /// Records the result of a comparison.
     pub(crate) fn record_comparison(&self, now: Now, compared: &ClockComparison) {
         match compared {
-            ClockComparison::Alone => self.record_no_readings(now, UNHEARD_MAX),
+            ClockComparison::Alone => self.record_no_readings(now, EMPTY_COMPARISONS_MAX),
             ClockComparison::NoReadings => self.record_no_readings(now, 1),
             ClockComparison::Unanswered => {}
             ClockComparison::Ahead(others) => self.record_offsets(now, others),
@@ -138,8 +138,10 @@ impl ClockCheck {
     fn record_no_readings(&self, now: Now, times: u32) {
         let mut state = self.state.lock();
         *state = match *state {
-            State::Unknown { unheard } if unheard + times < UNHEARD_MAX => {
-                State::Unknown { unheard: unheard + times }
+            State::Unknown { empty_comparisons }
+                if empty_comparisons + times < EMPTY_COMPARISONS_MAX =>
+            {
+                State::Unknown { empty_comparisons: empty_comparisons + times }
             }
             State::Alone(last) if self.has_jumped(last, now) => return,
             State::Unknown { .. } | State::Alone(_) => State::Alone(now),
@@ -200,7 +202,7 @@ impl ClockCheck {
     fn has_jumped(&self, last: Now, now: Now) -> bool {
         let elapsed = now.instant.since(last.instant);
         now.wall.get() - last.wall.get() > millis(elapsed + SKEW_MAX)
-            && elapsed < CORRECTION
+            && elapsed < CORRECTION_TIME
             && !is_close(self.confirmed_ms.load(Ordering::Relaxed), now.wall.get())
     }
 
@@ -257,7 +259,9 @@ impl State {
         };
         match before {
             Majority::None => Majority::Since(now.instant),
-            Majority::Since(then) if !is_unanimous && now.instant.since(then) < SETTLING => before,
+            Majority::Since(then) if !is_unanimous && now.instant.since(then) < SETTLING_TIME => {
+                before
+            }
             Majority::Since(_) | Majority::Settled => Majority::Settled,
         }
     }
@@ -300,7 +304,7 @@ mod tests {
     /// milliseconds.
     fn trusts(others_ahead_ms: &[i64]) -> bool {
         let check = ClockCheck::default();
-        let settled = at(SETTLING.as_secs(), 0);
+        let settled = at(SETTLING_TIME.as_secs(), 0);
         check.record_offsets(at(0, 0), others_ahead_ms);
         check.record_offsets(settled, others_ahead_ms);
         check.is_trusted(settled)

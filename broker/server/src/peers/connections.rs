@@ -13,9 +13,10 @@ use crate::scheduling::Tenant;
 /// The number of connections above which the unused ones of tenants and topics are closed.
 const KEPT_MAX: usize = 1_024;
 
-/// The owner of a connection. Requests in different lanes cannot delay each other.
+/// The class of a connection. Requests of different classes use separate connections, and so cannot
+/// delay each other.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Lane {
+pub(crate) enum ConnectionClass {
     /// For requests that no client can hold up.
     Shared,
     /// For requests whose responses depend on the state of a tenant, such as its transactions.
@@ -24,8 +25,8 @@ pub(crate) enum Lane {
     Topic(TopicName),
 }
 
-/// The broker, the API key, the task and the lane of a connection.
-pub(super) type Key = (NodeId, i16, &'static str, Lane);
+/// The broker, the API key, the task and the class of a connection.
+pub(super) type Key = (NodeId, i16, &'static str, ConnectionClass);
 
 /// The connections that were used recently.
 #[derive(Debug, Default)]
@@ -40,11 +41,11 @@ impl Connections {
     /// Adds a connection, and closes those that are no longer worth keeping.
     pub(super) fn insert(&self, key: Key, connection: Arc<Connection>) {
         let mut all = self.0.lock();
-        let has_headroom = all.len() < KEPT_MAX;
-        all.retain(|(.., lane), known| {
-            *lane == Lane::Shared
+        let has_capacity = all.len() < KEPT_MAX;
+        all.retain(|(.., class), known| {
+            *class == ConnectionClass::Shared
                 || Arc::strong_count(known) > 1
-                || (has_headroom && !known.needs_replacement())
+                || (has_capacity && !known.needs_replacement())
         });
         all.insert(key, connection);
     }

@@ -29,8 +29,8 @@ use raft::RaftHost;
 use tokio::time::timeout;
 
 use self::clock_check::ClockCheck;
+pub(crate) use self::connections::ConnectionClass;
 use self::connections::Connections;
-pub(crate) use self::connections::Lane;
 use self::failures::{Failures, Symptom};
 use self::lease::LeaseTracker;
 use self::recently_failed::RecentlyFailed;
@@ -177,7 +177,12 @@ impl Peers {
             if let Ok(Ok(_)) = timeout(CONNECT_WAIT_MAX, ping).await {
                 return None;
             }
-            self.connections.remove(&(to, ApiKey::ApiVersions as i16, "probe", Lane::Shared));
+            self.connections.remove(&(
+                to,
+                ApiKey::ApiVersions as i16,
+                "probe",
+                ConnectionClass::Shared,
+            ));
         }
         match self.connect(to, "probe").await {
             Err(PeerError::Client(error)) => Some(error),
@@ -205,31 +210,31 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        self.call_in_lane(task, Lane::Shared, peer, request, version).await
+        self.call_in_class(task, ConnectionClass::Shared, peer, request, version).await
     }
 
     /// Like [`Self::call_for_task`], for a request on behalf of a client that can delay the
     /// response.
-    pub(crate) async fn call_in_lane<R: client::connection::Call>(
+    pub(crate) async fn call_in_class<R: client::connection::Call>(
         &self,
         task: &'static str,
-        lane: Lane,
+        class: ConnectionClass,
         peer: NodeId,
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        self.call_with_extra_timeout((task, lane), peer, (request, version), Duration::ZERO).await
+        self.call_with_extra_timeout((task, class), peer, (request, version), Duration::ZERO).await
     }
 
-    /// Like [`Self::call_in_lane`], for a request that may take `wait` longer than others.
+    /// Like [`Self::call_in_class`], for a request that may take `wait` longer than others.
     pub(crate) async fn call_with_extra_timeout<R: client::connection::Call>(
         &self,
-        (task, lane): (&'static str, Lane),
+        (task, class): (&'static str, ConnectionClass),
         peer: NodeId,
         (request, version): (&R, i16),
         wait: Duration,
     ) -> Result<R::Response, ErrorCode> {
-        let key = (peer, R::KEY as i16, task, lane);
+        let key = (peer, R::KEY as i16, task, class);
         let connection = match self.connections.get(&key) {
             Some(known) => known,
             None => {

@@ -10,8 +10,8 @@
 //! Each write is authorized for the [`DelegatingPrincipals`]. A denial is a failure like any other:
 //! the records wait.
 //!
-//! The tenant that pays for the share-partition also pays for its dead letters. It prepares one
-//! batch at a time, and a dead letter that waits for that permit holds no record.
+//! The tenant that owns the share-partition also reserves memory for its dead letters. It prepares
+//! one batch at a time, and a dead letter that waits for that permit holds no record.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ use super::oversized::Oversized;
 use super::partition::SharePartition;
 use crate::auto_creation::TopicCreator;
 use crate::coordinators::share_calls;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 use crate::scheduling::OvercommitLimit;
 use crate::telemetry::choices::MemoryCategory;
 
@@ -320,11 +320,11 @@ async fn produce(
         .with_acks(-1)
         .with_timeout_ms(PRODUCE_TIMEOUT_MS)
         .with_topic_data(vec![topic]);
-    let lane = Lane::Topic(name.clone());
+    let class = ConnectionClass::Topic(name.clone());
     let response = queues
         .node
         .peers
-        .call_in_lane("dead-letters", lane, leader, &request, PRODUCE_VERSION)
+        .call_in_class("dead-letters", class, leader, &request, PRODUCE_VERSION)
         .await;
     let response = response.map_err(|_| format!("broker {leader} does not respond"))?;
     let mut results =

@@ -63,8 +63,8 @@ impl Queues {
         (partition.successor.is_some() && !self.node.peers.is_unanswered()).then_some(Pause::Moving)
     }
 
-    /// Stops delivering for good, and waits until members have finished their records, as long as
-    /// `is_worthwhile`. Only the first call waits.
+    /// Stops delivering permanently, and waits until members have finished their records, as long
+    /// as `is_worthwhile`. Only the first call waits.
     pub(crate) async fn drain(&self, is_worthwhile: impl Fn() -> bool) {
         if !is_worthwhile() || self.stopping.swap(true, Ordering::SeqCst) {
             return;

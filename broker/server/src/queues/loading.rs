@@ -18,7 +18,7 @@ use super::Queues;
 use super::partition::SharePartition;
 use crate::coordinators::share_calls;
 use crate::logs::searches::Search;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 
 /// The first delay after a failure. It doubles up to [`BACKOFF_MAX`]. A new session ends it at
 /// once.
@@ -187,7 +187,7 @@ async fn restore_lost_state(queues: &Queues, share: &SharePartition) -> Option<(
         ShareGroupDescribeRequest { group_ids: vec![text(&key.group)], ..Default::default() };
     let group = share_calls::call_group_coordinator(
         &queues.coordinators,
-        Lane::Shared,
+        ConnectionClass::Shared,
         &key.group,
         &request,
         1,

@@ -144,7 +144,7 @@ impl Queues {
     }
 
     /// Attaches a session to a share-partition whose partition this broker leads. The session's
-    /// tenant pays for a new one. If it cannot, the error is one that clients retry.
+    /// tenant reserves memory for a new one. If it cannot, the error is one that clients retry.
     pub(crate) fn attach(&self, key: Key, session: &Session) -> Result<Attachment, ErrorCode> {
         let holder = &session.holder;
         let memory_pool = session.memory_pool();

@@ -106,7 +106,7 @@ pub(crate) struct State {
     queue: VecDeque<Arc<Notifier>>,
     /// The offset at which the next fetch should read, as the first one in the queue was last told.
     wanted: Option<i64>,
-    /// The tenant whose session has created the share-partition pays for it.
+    /// It belongs to the tenant whose session has created the share-partition.
     reservation: Reservation,
 }
 
@@ -324,7 +324,7 @@ impl SharePartition {
         }))
     }
 
-    /// Returns the memory pool that pays for it, and for its dead letters.
+    /// Returns the memory pool in which it and its dead letters are reserved.
     pub(super) fn memory_pool(&self) -> MemoryPool {
         self.state.lock().reservation.memory_pool().clone()
     }
@@ -409,9 +409,9 @@ impl SharePartition {
         let state = self.state.lock();
         let writes_dead_letters =
             state.dead_letter_failure.is_none() && state.oversized_dead_letters.is_none();
-        let is_quiet =
-            state.window.as_ref().is_none_or(|window| window.is_quiet(writes_dead_letters));
-        state.pause.is_some() && is_quiet
+        let is_quiescent =
+            state.window.as_ref().is_none_or(|window| window.is_quiescent(writes_dead_letters));
+        state.pause.is_some() && is_quiescent
     }
 
     /// Waits until a round trip is complete. Fails if the share-partition is closed first.

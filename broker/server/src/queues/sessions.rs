@@ -78,7 +78,7 @@ impl Session {
         &self.key[1]
     }
 
-    /// Returns the memory pool that pays for it, and for the share-partitions that it creates.
+    /// Returns the memory pool in which it and the share-partitions that it creates are reserved.
     pub(crate) fn memory_pool(&self) -> MemoryPool {
         self.state.lock().reservation.memory_pool().clone()
     }

@@ -282,8 +282,8 @@ mod tests {
             [("broker", "src"), ("sapwood_engine", "engine/src"), ("sapwood_server", "server/src")]
         {
             let entries = std::fs::read_dir(broker.join(dir)).expect("the sources").flatten();
-            let folders = entries.filter(|entry| entry.path().is_dir());
-            paths.extend(folders.map(|entry| format!("{name}::{}", entry.file_name().display())));
+            let dirs = entries.filter(|entry| entry.path().is_dir());
+            paths.extend(dirs.map(|entry| format!("{name}::{}", entry.file_name().display())));
         }
         let modules: BTreeSet<String> = paths.iter().map(|path| logger_name(path)).collect();
         let known: BTreeSet<String> = LOGGERS

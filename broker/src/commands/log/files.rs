@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cli::Failure;
 use storage::checkpoint::{Checkpoint, partition_metadata};
-use storage::dir::{Folder, Identity, LOCK_FILE_NAME};
+use storage::dir::{Identity, LOCK_FILE_NAME, Subdir};
 use storage::disk::{AnyDisk, Disk, DiskFile, OpenMode};
 use storage::log::epoch;
 use storage::segment::Batches;
@@ -82,8 +82,8 @@ fn is_metadata(path: &Path) -> bool {
 
 /// Returns the name of the partition, if the directory holds a live partition.
 pub(super) fn partition_name(dir: &Path) -> Option<String> {
-    match Folder::parse(dir.file_name()?.to_str()?)? {
-        Folder::Partition(partition) => Some(partition.to_string()),
+    match Subdir::parse(dir.file_name()?.to_str()?)? {
+        Subdir::Partition(partition) => Some(partition.to_string()),
         _ => None,
     }
 }

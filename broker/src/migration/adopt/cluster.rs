@@ -106,7 +106,7 @@ fn missing_dirs(config: &BrokerConfig, image: &Image, dirs: &Dirs) -> Vec<Proble
                 found.join(", ")
             ),
             format!(
-                "Mount it, and add it to log.dirs. If it is lost for good, set log.dirs.lost={id}"
+                "Mount it, and add it to log.dirs. If it is permanently lost, set log.dirs.lost={id}"
             ),
         )
     };

@@ -3,7 +3,7 @@
 //!
 //! The command first runs every check, and collects the findings as [`Problem`]s: an error refuses
 //! the adoption, a warning needs `--yes`, and a note describes a change. Only then does it write
-//! ([`storage::dir::adopt`]). The next start founds or joins the cluster with the [`Adopted`]
+//! ([`storage::dir::adopt`]). The next start creates or joins the cluster with the [`Adopted`]
 //! metadata.
 
 mod cluster;

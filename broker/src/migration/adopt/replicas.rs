@@ -15,7 +15,7 @@ use protocol::batch::{BatchError, HEADER_LEN};
 use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::compact::swap;
-use storage::dir::{Folder, KafkaDir};
+use storage::dir::{KafkaDir, Subdir};
 use storage::disk::{AnyDisk, Disk};
 use storage::segment::ScanItem;
 
@@ -76,8 +76,8 @@ impl Replicas {
         let points = Checkpoint::RecoveryPoint.read(&AnyDisk::OS, &dir.path).unwrap_or_default();
         for entry in entries.into_iter().filter(|entry| entry.is_dir) {
             let path = dir.path.join(&entry.name);
-            match Folder::parse(&entry.name) {
-                Some(Folder::Partition(id)) => {
+            match Subdir::parse(&entry.name) {
+                Some(Subdir::Partition(id)) => {
                     if !self.seen.insert(id.clone()) {
                         self.duplicates.push(id);
                         continue;

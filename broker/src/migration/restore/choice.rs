@@ -203,7 +203,7 @@ impl ChoiceArgs {
         };
         match (&self.from, clusters) {
             (_, []) => Err(Failure::missing("the store has no backups").advise(
-                "check that remote.store.url is the old cluster's, including its prefix, and that a folder is mounted",
+                "check that remote.store.url is the old cluster's, including its prefix, and that a directory is mounted",
             )),
             (None, [only]) => Ok(only),
             (None, _) => Err(Failure::usage("the store has backups of several clusters")

@@ -233,11 +233,11 @@ impl Report<'_> {
             (false, false) => "Then start the nodes.",
         };
         let then = if self.is_rehearsal {
-            "This is a rehearsal: keep remote.store.read.only=true, and delete the data afterwards. It takes no records."
+            "This is a rehearsal: keep remote.store.read.only=true, and delete the data afterwards. It accepts no records."
         } else if self.request.downloads {
             "It needs no store: remove remote.store.url before you start it. Delete the bucket only after you have checked the topics."
         } else {
-            "Once the old cluster is gone for good, run `sapwood cluster backups claim`. Until then, no records are deleted from the store."
+            "Once the old cluster is permanently gone, run `sapwood cluster backups claim`. Until then, no records are deleted from the store."
         };
         writeln!(out, "\n{}\n{}", fitted(start, 0), fitted(then, 0))
     }

@@ -118,7 +118,7 @@ impl Tree {
             None => return Err(Code::NoNode.into()),
         };
         let bytes = parent_bytes + size(path, data.as_ref());
-        self.check_headroom(transaction.address, bytes, bytes)?;
+        self.check_capacity(transaction.address, bytes, bytes)?;
         if parent_bytes > 0 {
             self.insert(transaction, parent, None, None);
         }
@@ -139,7 +139,7 @@ impl Tree {
         let growth = new.saturating_sub(old);
         let accounted = node.address.clone();
         let own_growth = if accounted == transaction.address { growth } else { new };
-        self.check_headroom(transaction.address, own_growth, growth)?;
+        self.check_capacity(transaction.address, own_growth, growth)?;
         self.release(&accounted, old);
         self.reserve(transaction.address, new);
         let node = self.nodes.get_mut(path).expect("the node was found above");
@@ -221,7 +221,7 @@ impl Tree {
 
     /// Checks that an address may use `own_growth` more bytes, and that the tree may grow by
     /// `growth`.
-    fn check_headroom(
+    fn check_capacity(
         &self,
         address: &str,
         own_growth: usize,

@@ -62,7 +62,7 @@ fn a_late_change_from_an_earlier_connection_is_refused() {
 }
 
 #[test]
-fn a_full_address_leaves_room_for_others() {
+fn a_full_address_leaves_space_for_others() {
     let mut store = Store::default();
     let greedy = open(&mut store, "a");
     let other = open(&mut store, "b");
@@ -73,7 +73,7 @@ fn a_full_address_leaves_room_for_others() {
 }
 
 #[test]
-fn a_full_tree_has_room_for_an_address_that_stores_little() {
+fn a_full_tree_has_space_for_an_address_that_stores_little() {
     let mut store = Store::default();
     let greedy = ["a", "b", "c", "d", "e"].map(|address| open(&mut store, address));
     for session in greedy {

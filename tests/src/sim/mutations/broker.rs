@@ -63,7 +63,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a deleted topic keeps its files",
         by: By::Broker,
         file: "broker/server/src/lifecycle/disk_tasks.rs",
-        place: "«dir.remove(&folder)?;»",
+        place: "«dir.remove(&subdir)?;»",
         wrong: "",
     },
     Mutation {

@@ -248,7 +248,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         place: "«partition.log_mut().roll_if_due(self.node.platform.clock.wall())?»;",
         wrong: "let now = self.node.platform.clock.wall().get(); \
                 let is_old = |at: protocol::ids::TimestampMs| now - at.get() > config.retention_ms; \
-                let old = partition.log().segment_ages().take_while(|it| it.youngest.is_some_and(is_old)); \
+                let old = partition.log().segment_ages().take_while(|it| it.max_timestamp.is_some_and(is_old)); \
                 let end = old.last().filter(|_| config.cleanup_policy.delete && config.retention_ms >= 0); \
                 end.is_some_and(|it| partition.delete(DeletionReason::Leader(it.end), &context).is_ok())",
     },

@@ -28,7 +28,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "records are deleted although the disk stays under pressure (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/budget.rs",
-        place: "&& «threshold - self.free <= expendable»",
+        place: "&& «threshold - self.free <= deletable»",
         wrong: "true",
     },
     Mutation {

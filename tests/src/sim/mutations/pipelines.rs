@@ -7,14 +7,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a disk under pressure deletes records that are younger than retention.min.ms",
         by: By::Budgets,
         file: "broker/engine/src/partition/retention.rs",
-        place: "&& lacks_headroom => {\n            «limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)»",
+        place: "&& would_reject_writes => {\n            «limit_by_min_age(wanted.min(offsets.last_stable), inputs, segments)»",
         wrong: "Some(wanted.min(offsets.last_stable))",
     },
     Mutation {
         description: "a disk under pressure relies on a clock that is unverified",
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
-        place: "lacks_headroom, ..«self.retention_context(hosted, config)» }",
+        place: "would_reject_writes, ..«self.retention_context(hosted, config)» }",
         wrong: "RetentionContext { date: Some(self.node.platform.clock.wall()), ..self.retention_context(hosted, config) }",
     },
     Mutation {

@@ -67,7 +67,7 @@ pub(super) const MUTATIONS_OF_RULES: &[Mutation] = &[
         description: "a planned move does not wait for the locks (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/mod.rs",
-        place: "«!self.locks(ALL).any(is_at_work)»",
+        place: "«!self.locks(ALL).any(is_in_progress)»",
         wrong: "true",
     },
     Mutation {

@@ -143,7 +143,7 @@ fn remote_segment_of(
         first,
         end: first.next(),
         last_epoch: EPOCH_RANGE.epoch,
-        youngest: time,
+        max_timestamp: time,
         bytes,
     };
     let name = RemoteSegmentName { partition, remote_segment };

@@ -216,6 +216,9 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
         .header("__dlq.errors.group", "workers");
     client.write([letter]).await.expect("a letter");
     assert_fails(replay(), "Still to replay: 1");
-    assert_fails(console_client.submit(path, &[("group", "workers"), ("skip", "1")]), "for good");
+    assert_fails(
+        console_client.submit(path, &[("group", "workers"), ("skip", "1")]),
+        "permanently",
+    );
     assert_eq!(replay(), Ok("Replayed 0 dead letters.".into()));
 }

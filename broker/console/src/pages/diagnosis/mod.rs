@@ -217,7 +217,7 @@ impl<'a> Diagnosis<'a> {
             self.claim(|unhealthy| unhealthy.condition == Condition::Offline).sentences();
         if !offline.is_empty() {
             let advice = "Check the logs of the brokers that have these partitions. If the last complete replica was on a disk that \
-                          is lost for good, accept the loss with `sapwood topic elect --unclean TOPIC`.";
+                          is permanently lost, accept the loss with `sapwood topic elect --unclean TOPIC`.";
             self.add(Severity::Critical, offline.remove(0), offline, advice, "/brokers");
         }
         let effects = self.claim(|_| true);

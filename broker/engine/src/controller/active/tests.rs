@@ -13,7 +13,7 @@ use crate::controller::{
 };
 use crate::metadata::framing;
 
-const ROOMY: LogSpace = LogSpace { free_bytes: 8 << 20, headroom: 4 << 20 };
+const AMPLE_SPACE: LogSpace = LogSpace { free_bytes: 8 << 20, headroom: 4 << 20 };
 
 /// Clients are identified by numbers.
 type Active = ActiveController<u32>;
@@ -83,7 +83,7 @@ fn submit(active: &mut Active, now: Now, reply_to: u32, request: impl Into<Reque
 
 /// Commits the next proposal and returns the clients that got a reply.
 fn commit(active: &mut Active, now: Now) -> Vec<u32> {
-    active.propose(now, ROOMY).expect("there are changes to propose");
+    active.propose(now, AMPLE_SPACE).expect("there are changes to propose");
     active.committed();
     answered(active)
 }
@@ -106,16 +106,16 @@ fn pending_requests_share_an_entry_and_are_answered_once_it_is_committed() {
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, creation("a", 1));
     submit(&mut active, at(1), 2, creation("bb", 1));
-    let proposal = active.propose(at(1), ROOMY).expect("two requests are pending");
+    let proposal = active.propose(at(1), AMPLE_SPACE).expect("two requests are pending");
     assert_eq!(proposal.entries.len(), 1);
     assert_eq!(framing::decode(&proposal.entries[0]).map(|records| records.len()), Ok(4));
     submit(&mut active, at(1), 3, creation("ccc", 1));
-    assert!(active.propose(at(1), ROOMY).is_none(), "one proposal at a time");
+    assert!(active.propose(at(1), AMPLE_SPACE).is_none(), "one proposal at a time");
     assert_eq!(answered(&mut active), NO_CLIENTS);
     active.committed();
     assert_eq!(answered(&mut active), [1, 2]);
     assert_eq!(commit(&mut active, at(1)), [3]);
-    assert!(active.propose(at(1), ROOMY).is_none(), "no request is pending");
+    assert!(active.propose(at(1), AMPLE_SPACE).is_none(), "no request is pending");
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_refusal_writes_nothing_and_waits_until_leadership_is_confirmed() {
     submit(&mut active, at(1), 1, creation("a", 1));
     commit(&mut active, at(1));
     submit(&mut active, at(1), 2, creation("a", 1));
-    let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
+    let proposal = active.propose(at(1), AMPLE_SPACE).expect("a request is pending");
     assert!(proposal.entries.is_empty());
     assert_eq!(answered(&mut active), NO_CLIENTS);
     active.committed();
@@ -135,7 +135,7 @@ fn a_refusal_writes_nothing_and_waits_until_leadership_is_confirmed() {
 fn a_slow_log_neither_delays_heartbeats_nor_fences_live_brokers() {
     let mut active = with_brokers();
     submit(&mut active, at(0), 7, creation("a", 1));
-    active.propose(at(0), ROOMY).expect("a request is pending");
+    active.propose(at(0), AMPLE_SPACE).expect("a request is pending");
     // The commit takes a minute. Broker 1 keeps sending heartbeats, broker 2 is silent.
     for second in (0..60).step_by(2) {
         submit(&mut active, at(second), 1, heartbeat(1));
@@ -158,7 +158,7 @@ fn a_heartbeat_that_changes_or_depends_on_uncommitted_state_waits_for_the_log() 
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, Heartbeat { want_fence: true, ..heartbeat(1) });
     assert_eq!(answered(&mut active), NO_CLIENTS);
-    active.propose(at(1), ROOMY).expect("broker 1 must be fenced");
+    active.propose(at(1), AMPLE_SPACE).expect("broker 1 must be fenced");
     submit(&mut active, at(1), 2, Heartbeat { want_fence: true, ..heartbeat(1) });
     assert_eq!(answered(&mut active), NO_CLIENTS, "its fencing is not committed yet");
     active.committed();
@@ -170,7 +170,7 @@ fn a_heartbeat_that_changes_or_depends_on_uncommitted_state_waits_for_the_log() 
 fn a_queued_request_that_times_out_has_no_effect() {
     let mut active = with_brokers();
     submit(&mut active, at(0), 1, creation("a", 1));
-    active.propose(at(0), ROOMY).expect("a request is pending");
+    active.propose(at(0), AMPLE_SPACE).expect("a request is pending");
     submit(&mut active, at(0), 2, creation("bb", 1));
     active.expire(at(30).instant);
     let timed_out = |client| (client, SubmitError::TimedOut);
@@ -186,9 +186,12 @@ fn a_queued_request_that_times_out_has_no_effect() {
 fn a_proposal_without_space_in_the_log_is_discarded() {
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, creation("a", 1));
-    let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
-    assert!(proposal.fits(ROOMY));
-    assert!(!proposal.fits(LogSpace { free_bytes: 2 << 20, ..ROOMY }), "half of it is reserved");
+    let proposal = active.propose(at(1), AMPLE_SPACE).expect("a request is pending");
+    assert!(proposal.fits(AMPLE_SPACE));
+    assert!(
+        !proposal.fits(LogSpace { free_bytes: 2 << 20, ..AMPLE_SPACE }),
+        "half of it is reserved"
+    );
     active.refused(&SubmitError::NoSpace);
     assert_eq!(refused(&mut active), [(1, SubmitError::NoSpace)]);
     submit(&mut active, at(1), 2, creation("a", 1));
@@ -201,7 +204,7 @@ fn when_space_is_short_a_creation_does_not_block_a_deletion() {
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, creation("a", 1));
     commit(&mut active, at(1));
-    let short = LogSpace { free_bytes: 1 << 20, ..ROOMY };
+    let short = LogSpace { free_bytes: 1 << 20, ..AMPLE_SPACE };
     submit(&mut active, at(1), 2, DeleteTopics { topics: vec![TopicRef::Name("a".into())] });
     submit(&mut active, at(1), 3, creation("bb", 1));
     let deletion = active.propose(at(1), short).expect("two requests are pending");
@@ -221,7 +224,7 @@ fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() 
     commit(&mut active, at(0));
     submit(&mut active, at(0), 1, UnregisterBroker { id: NodeId(1) });
     let before = active.committed.clone();
-    let proposal = active.propose(at(0), ROOMY).expect("a request is pending");
+    let proposal = active.propose(at(0), AMPLE_SPACE).expect("a request is pending");
     let sizes: Vec<usize> = proposal.entries.iter().map(Vec::len).collect();
     assert!(sizes.len() >= 2 && sizes.iter().all(|size| *size < (1 << 20) + 100), "{sizes:?}");
     let fold = |image: Image, entry: &Vec<u8>| image.apply(&framing::decode(entry).expect("ours"));
@@ -233,7 +236,7 @@ fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() 
 fn all_pending_requests_are_answered_when_leadership_is_lost() {
     let mut active = with_brokers();
     submit(&mut active, at(1), 1, creation("a", 1));
-    active.propose(at(1), ROOMY).expect("a request is pending");
+    active.propose(at(1), AMPLE_SPACE).expect("a request is pending");
     submit(&mut active, at(1), 2, creation("bb", 1));
     let lost = SubmitError::NotController(Some(NodeId(2)));
     let replies = active.resign(&lost);

@@ -50,8 +50,8 @@ fn a_broker_of_another_cluster_is_rejected() {
     assert_eq!(code(harness.call(bootstrap(Some("theirs")))), ErrorCode::InconsistentClusterId);
     let features = harness.controller.image().features();
     assert_eq!(features.level(METADATA_VERSION), 33, "the level is set from the start");
-    let stranger = RegisterBroker { cluster_id: Some("theirs".into()), ..registration(1, false) };
-    assert_eq!(code(harness.call(stranger)), ErrorCode::InconsistentClusterId);
+    let foreign = RegisterBroker { cluster_id: Some("theirs".into()), ..registration(1, false) };
+    assert_eq!(code(harness.call(foreign)), ErrorCode::InconsistentClusterId);
     let enabled = KNOWN_FEATURES.iter().filter(|known| !known.is_on_demand());
     assert_eq!(harness.log.len(), 1 + enabled.count());
 }
@@ -119,7 +119,7 @@ fn the_other_brokers_get_three_quarters_of_a_session_to_find_a_new_controller() 
 fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
     let mut harness = Harness::new(Options::default());
     let epoch = harness.call(registration(1, true)).expect("registered");
-    let beat = |caught_up| Heartbeat {
+    let heartbeat = |caught_up| Heartbeat {
         id: NodeId(1),
         epoch,
         caught_up,
@@ -128,9 +128,9 @@ fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
         want_shut_down: false,
         read_only: false,
     };
-    assert!(harness.call(beat(false)).expect("a current epoch").fenced);
-    assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
-    let stale = Heartbeat { epoch: 0, ..beat(true) };
+    assert!(harness.call(heartbeat(false)).expect("a current epoch").fenced);
+    assert!(!harness.call(heartbeat(true)).expect("a current epoch").fenced);
+    let stale = Heartbeat { epoch: 0, ..heartbeat(true) };
     assert_eq!(code(harness.call(stale)), ErrorCode::StaleBrokerEpoch);
 }
 
@@ -230,16 +230,16 @@ fn a_new_controller_completes_a_half_written_change() {
 
 #[test]
 fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
-    let mut stage = Harness::with_brokers(&[1, 2, 3]);
-    let leads_after = |stage: &mut Harness, reports: &[(i32, i64)]| {
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
+    let leads_after = |harness: &mut Harness, reports: &[(i32, i64)]| {
         for &(id, epoch) in reports {
-            stage.call(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
+            harness.call(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
         }
         let id = NodeId(1);
         let want_fence = false;
         let want_shut_down = false;
         let read_only = false;
-        let beat = Heartbeat {
+        let heartbeat = Heartbeat {
             id,
             epoch: 1,
             caught_up: true,
@@ -248,20 +248,24 @@ fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
             want_shut_down,
             read_only,
         };
-        stage.call(beat).expect("a current epoch");
-        stage.controller.image().brokers().get(id).expect("it is registered").is_writable()
+        harness.call(heartbeat).expect("a current epoch");
+        harness.controller.image().brokers().get(id).expect("it is registered").is_writable()
     };
-    assert!(leads_after(&mut stage, &[(2, 1)]), "broker 2 may be at fault");
-    assert!(leads_after(&mut stage, &[(3, 0), (9, 1)]), "an old epoch, and an unknown broker");
-    assert!(!leads_after(&mut stage, &[(3, 1)]));
-    stage.later(Duration::from_secs(14));
-    assert!(leads_after(&mut stage, &[]), "the reports have expired");
-    stage.call(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
-    assert!(leads_after(&mut stage, &[(3, 1)]), "broker 2 reaches nobody, so it is ignored");
+    assert!(leads_after(&mut harness, &[(2, 1)]), "broker 2 may be at fault");
+    assert!(leads_after(&mut harness, &[(3, 0), (9, 1)]), "an old epoch, and an unknown broker");
+    assert!(!leads_after(&mut harness, &[(3, 1)]));
+    harness.later(Duration::from_secs(14));
+    assert!(leads_after(&mut harness, &[]), "the reports have expired");
+    harness
+        .call(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
+    assert!(leads_after(&mut harness, &[(3, 1)]), "broker 2 reaches no broker, so it is ignored");
 
-    assert!(!leads_after(&mut stage, &[(2, 1), (3, 1)]));
-    stage.call(BrokerGone { id: NodeId(3), epoch: 3 }).expect("a current epoch");
-    assert!(!leads_after(&mut stage, &[(2, 1)]), "the loss of a witness changes nothing");
+    assert!(!leads_after(&mut harness, &[(2, 1), (3, 1)]));
+    harness.call(BrokerGone { id: NodeId(3), epoch: 3 }).expect("a current epoch");
+    assert!(
+        !leads_after(&mut harness, &[(2, 1)]),
+        "the loss of a reporting broker changes nothing"
+    );
 }
 
 /// Regression: a broker that could not write kept its leaderships, and producers waited until
@@ -274,7 +278,7 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         topic.assignments = vec![(PartitionIndex(0), replicas)];
         harness.create_one(topic).expect("created");
     }
-    let beat = |read_only| Heartbeat {
+    let heartbeat = |read_only| Heartbeat {
         id: NodeId(1),
         epoch: 1,
         caught_up: true,
@@ -283,16 +287,16 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         want_shut_down: false,
         read_only,
     };
-    assert!(!harness.call(beat(true)).expect("a current epoch").fenced);
+    assert!(!harness.call(heartbeat(true)).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)), "it has to hand over");
     harness.hand_over("logs");
     harness.leaders_react();
-    let stands = |topic| {
+    let leader_and_isr = |topic| {
         let partition = harness.partition(topic, 0);
         (partition.leader, partition.isr.to_vec())
     };
-    assert_eq!(stands("logs"), (Some(NodeId(2)), nodes(&[2])));
-    assert_eq!(stands("single"), (Some(NodeId(1)), nodes(&[1])), "it can still be read");
+    assert_eq!(leader_and_isr("logs"), (Some(NodeId(2)), nodes(&[2])));
+    assert_eq!(leader_and_isr("single"), (Some(NodeId(1)), nodes(&[1])), "it can still be read");
     harness.create("new", 2, 2);
     assert!((0..2).all(|index| !harness.partition("new", index).replicas.contains(&NodeId(1))));
 
@@ -311,7 +315,7 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         harness.call(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
     };
     assert_eq!(code(join(&mut harness)), ErrorCode::IneligibleReplica);
-    harness.call(beat(false)).expect("a current epoch");
+    harness.call(heartbeat(false)).expect("a current epoch");
     assert_eq!(join(&mut harness), Ok(nodes(&[2, 1])));
 }
 

@@ -2,7 +2,7 @@
 
 use protocol::ids::TopicName;
 
-use super::partitions::{hear_from, proposal, propose, reassign};
+use super::partitions::{proposal, propose, reassign, send_heartbeat};
 use super::*;
 use crate::metadata::ConfigResource;
 
@@ -110,6 +110,6 @@ fn lowering_min_insync_replicas_completes_a_reassignment() {
     propose(&mut harness, 1, widen).expect("4 has caught up");
     assert_eq!(state(&harness).1.len(), 3, "without broker 2, the ISR would have two replicas");
     set(&mut harness, "min.insync.replicas", "2");
-    hear_from(&mut harness, 1);
+    send_heartbeat(&mut harness, 1);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 3, 4])[..]);
 }

@@ -2,7 +2,7 @@
 
 use protocol::ids::TopicName;
 
-use super::partitions::{hear_from, reassign};
+use super::partitions::{reassign, send_heartbeat};
 use super::*;
 
 /// Returns three brokers, and a topic whose partition broker 1 leads.
@@ -75,10 +75,10 @@ fn after_the_time_limit_only_a_stop_moves_to_a_successor_that_lacks_records() {
 fn a_reassignment_removes_the_leader_only_after_its_handover() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)));
     harness.hand_over("logs");
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
 }
 
@@ -86,7 +86,7 @@ fn a_reassignment_removes_the_leader_only_after_its_handover() {
 fn a_handover_ends_when_its_reassignment_is_cancelled_or_its_successor_fails() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     assert_eq!(reassign(&mut harness, Some(&[1, 2, 3])), Ok(()));
     assert_eq!(leader_and_successor(&harness), (Some(1), None));
     assert!(elect_2(&mut harness));

@@ -26,7 +26,7 @@ fn with_link_and(rules: Arc<dyn ConfigRules>) -> Harness {
     let mut harness = Harness::with_rules(Options::default(), rules);
     harness
         .call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into(), users: Vec::new() })
-        .expect("founded");
+        .expect("bootstrapped");
     harness.call(registration(1, false)).expect("registered");
     harness.call(put("theirs", true)).expect("created");
     harness

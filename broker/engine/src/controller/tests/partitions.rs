@@ -171,14 +171,14 @@ fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
     harness.call(again).expect("registered again");
     assert_eq!(harness.partition("logs", 0).partition_epoch, widen.partition_epoch);
     assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
-    let unheard = IsrChange { joining: Vec::new(), ..proposal(&harness, &[1, 2]) };
-    assert_eq!(code(propose(&mut harness, 1, unheard)), ErrorCode::IneligibleReplica);
+    let without_epochs = IsrChange { joining: Vec::new(), ..proposal(&harness, &[1, 2]) };
+    assert_eq!(code(propose(&mut harness, 1, without_epochs)), ErrorCode::IneligibleReplica);
     let widen = proposal(&harness, &[1, 2]);
     assert!(propose(&mut harness, 1, widen).is_ok());
 }
 
 /// Sends a heartbeat of a healthy broker.
-pub(super) fn hear_from(harness: &mut Harness, id: i32) {
+pub(super) fn send_heartbeat(harness: &mut Harness, id: i32) {
     let request = harness.heartbeat(id);
     assert!(!harness.call(request).expect("a current epoch").fenced);
 }
@@ -219,7 +219,7 @@ fn a_removed_replica_ends_the_leader_epoch() {
     topic.assignments = vec![(PartitionIndex(0), nodes(&[2, 3]))];
     harness.create_one(topic).expect("created");
     assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
     // The leader does not know of the change yet, and believes that broker 3 has all records.
@@ -246,7 +246,7 @@ fn old_replicas_stay_until_the_new_ones_are_alive_and_in_sync() {
     let back = harness.heartbeat(2);
     harness.call(back).expect("a current epoch");
     harness.hand_over("logs");
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
 }
 
@@ -410,7 +410,7 @@ fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
     let widen = proposal(&harness, &[1, 2, 3]);
     propose(&mut harness, 1, widen).expect("3 has caught up");
     harness.hand_over("logs");
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3])[..], &nodes(&[2, 3])[..]));
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(2)));
@@ -470,7 +470,7 @@ fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_a
         assert_eq!(reassign(&mut harness, None), Ok(()));
         assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 2]));
     }
-    hear_from(&mut harness, 1);
+    send_heartbeat(&mut harness, 1);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[1])[..], &nodes(&[1])[..]));
     assert!(partition.reassignment.is_none());
@@ -482,13 +482,13 @@ fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_a
 fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
-    hear_from(&mut harness, 1);
+    send_heartbeat(&mut harness, 1);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 1]), "2 may be dead");
     let epoch = epoch_of(&harness, 2).expect("it is registered");
     let topic = harness.controller.image().topic("logs").expect("it exists").id;
     let partitions = vec![(topic, PartitionIndex(0))];
     assert_eq!(harness.call(ReplicasLost { id: NodeId(2), epoch, partitions }), Ok(()));
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 1])[..], &nodes(&[1])[..]));
 }
@@ -497,9 +497,9 @@ fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
 fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     harness.hand_over("logs");
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 
@@ -511,7 +511,7 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     let widen = proposal(&harness, &[2, 1]);
     propose(&mut harness, 1, widen).expect("2 has caught up");
     harness.hand_over("logs");
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 }
@@ -545,12 +545,12 @@ fn a_reassignment_waits_for_a_lagging_replica_only_if_it_would_leave_too_few_cop
             let change = proposal(harness, &isr);
             propose(harness, 1, change).expect("a valid ISR");
             for id in 1..=4 {
-                hear_from(harness, id);
+                send_heartbeat(harness, id);
             }
             if harness.partition("logs", 0).successor.is_some() {
                 harness.hand_over("logs");
                 for id in 1..=4 {
-                    hear_from(harness, id);
+                    send_heartbeat(harness, id);
                 }
             }
         };
@@ -574,7 +574,7 @@ fn a_restart_of_the_old_replica_does_not_end_a_waiting_reassignment() {
     let widen = proposal(&harness, &[1, 3]);
     propose(&mut harness, 1, widen).expect("3 has caught up");
     fence(&mut harness, 1);
-    hear_from(&mut harness, 3);
+    send_heartbeat(&mut harness, 3);
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[3, 2, 1])[..], &nodes(&[3])[..]));
 }

@@ -18,7 +18,7 @@ pub(super) fn with_topic() -> Harness {
     let mut harness = Harness::new(Options::default());
     harness
         .call(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into(), users: Vec::new() })
-        .expect("founded");
+        .expect("bootstrapped");
     harness.call(registration(1, false)).expect("registered");
     assert_eq!(harness.create("t", 1, 1).id, KEY.0);
     set_level(&mut harness, 1).expect("enabled");

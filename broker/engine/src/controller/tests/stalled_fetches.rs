@@ -1,6 +1,6 @@
 //! Tests of leaders that are alive, but from which followers cannot fetch.
 
-use super::partitions::hear_from;
+use super::partitions::send_heartbeat;
 use super::*;
 
 /// Returns three brokers and a topic that broker 1 leads. These followers have reported a stall.
@@ -24,21 +24,21 @@ fn leader_and_isr(harness: &Harness) -> (Option<NodeId>, Vec<NodeId>) {
 #[test]
 fn nothing_changes_until_the_leader_proves_to_be_alive() {
     let mut harness = stalled_at(&[2, 3]);
-    hear_from(&mut harness, 2);
+    send_heartbeat(&mut harness, 2);
     assert_eq!(leader_and_isr(&harness), (Some(NodeId(1)), nodes(&[1, 2, 3])));
 }
 
 #[test]
 fn one_stalled_follower_leaves_the_isr() {
     let mut harness = stalled_at(&[3]);
-    hear_from(&mut harness, 1);
+    send_heartbeat(&mut harness, 1);
     assert_eq!(leader_and_isr(&harness), (Some(NodeId(1)), nodes(&[1, 2])));
 }
 
 #[test]
 fn a_leader_that_no_follower_reaches_is_replaced() {
     let mut harness = stalled_at(&[2, 3]);
-    hear_from(&mut harness, 1);
+    send_heartbeat(&mut harness, 1);
     assert_eq!(leader_and_isr(&harness), (Some(NodeId(2)), nodes(&[2, 3])));
 }
 

@@ -217,26 +217,26 @@ fn replicas_are_spread_over_the_racks() {
 
 #[test]
 fn only_the_coordinators_topics_use_cordoned_brokers_and_only_as_a_last_resort() {
-    let mut stage = Harness::with_brokers(&[1, 2]);
-    let epoch = stage.controller.image().brokers().last_epoch();
-    stage.call(BrokerCordoned { id: NodeId(2), epoch, setting: None }).expect("a current epoch");
-    let wide = stage.new_topic("wide", 1, 2);
-    assert_eq!(code(stage.create_one(wide)), ErrorCode::InvalidReplicationFactor);
-    stage.create("__transaction_state", 2, 1);
-    stage.create("__consumer_offsets", 1, 2);
-    assert!((0..2).all(|at| *stage.partition("__transaction_state", at).replicas == nodes(&[1])));
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    let epoch = harness.controller.image().brokers().last_epoch();
+    harness.call(BrokerCordoned { id: NodeId(2), epoch, setting: None }).expect("a current epoch");
+    let wide = harness.new_topic("wide", 1, 2);
+    assert_eq!(code(harness.create_one(wide)), ErrorCode::InvalidReplicationFactor);
+    harness.create("__transaction_state", 2, 1);
+    harness.create("__consumer_offsets", 1, 2);
+    assert!((0..2).all(|at| *harness.partition("__transaction_state", at).replicas == nodes(&[1])));
 }
 
 #[test]
 fn automatic_balancing_is_refused_if_its_plan_is_out_of_date() {
-    let mut stage = Harness::with_brokers(&[1]);
-    stage.create("logs", 2, 1);
-    stage.call(registration(2, false)).expect("registered");
+    let mut harness = Harness::with_brokers(&[1]);
+    harness.create("logs", 2, 1);
+    harness.call(registration(2, false)).expect("registered");
     let mut balance = |partition, before| {
         let topic = "logs".into();
         let replicas = Some(nodes(&[2]));
         let reassign = Reassign { topic, partition: PartitionIndex(partition), replicas };
-        stage.call(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
+        harness.call(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
     };
     assert!(!balance(0, 3), "the partition has changed");
     assert!(balance(0, 1));

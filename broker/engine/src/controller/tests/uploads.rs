@@ -217,7 +217,7 @@ impl World {
         let last_epoch = batches.last().expect("it has records").header().partition_leader_epoch;
         let epoch_range = replica.begin_upload(&next, end, number).expect("nothing has changed");
         let remote_segment =
-            RemoteSegment { epoch_range, first, end, last_epoch, youngest: NOW, bytes: 1 };
+            RemoteSegment { epoch_range, first, end, last_epoch, max_timestamp: NOW, bytes: 1 };
         self.puts.push(Put {
             replica: who,
             name: RemoteSegmentName { partition: KEY, remote_segment },

@@ -93,8 +93,10 @@ impl ConsumerGroup {
         for member in classic.iter() {
             support.add(&member.protocols);
         }
-        let ballots = classic.iter().map(|member| &member.protocols[..]);
-        support.elect(ballots, classic.len()).filter(|_| self.size_max() <= config.record_bytes_max)
+        let preference_lists = classic.iter().map(|member| &member.protocols[..]);
+        support
+            .elect(preference_lists, classic.len())
+            .filter(|_| self.size_max() <= config.record_bytes_max)
     }
 
     /// The maximum size of the group's records when it becomes classic, including the tombstones of

@@ -114,7 +114,7 @@ impl Topics {
         }
     }
 
-    /// Drops the topics that are gone for good. The share coordinators delete their states by
+    /// Drops the topics that are permanently gone. The share coordinators delete their states by
     /// themselves.
     pub(super) fn forget_purged(&mut self, image: &Image) {
         self.0.retain(|id, _| image.partition_count(*id).is_some());

@@ -72,8 +72,8 @@ pub(super) fn assign(
         let owners: BTreeMap<Task, usize> = member_states
             .iter()
             .enumerate()
-            .flat_map(|(at, state_of_member)| {
-                state_of_member.before[ACTIVE].iter().map(move |task| (task.clone(), at))
+            .flat_map(|(at, member_state)| {
+                member_state.before[ACTIVE].iter().map(move |task| (task.clone(), at))
             })
             .collect();
         let processes = loads(&member_states);
@@ -108,9 +108,7 @@ pub(super) fn assign(
     let mut targets: BTreeMap<_, _> =
         group.members.keys().map(|id| (id.clone(), Roles::default())).collect();
     targets.extend(
-        member_states
-            .into_iter()
-            .map(|state_of_member| (state_of_member.id.clone(), state_of_member.after)),
+        member_states.into_iter().map(|member_state| (member_state.id.clone(), member_state.after)),
     );
     targets
 }
@@ -123,15 +121,12 @@ fn place_active(
 ) -> Vec<(Task, usize)> {
     let least = tasks.len() / member_states.len();
     let mut extra = tasks.len() % member_states.len();
-    let warming: BTreeSet<Task> = member_states
-        .iter()
-        .flat_map(|state_of_member| state_of_member.before[WARMUP].clone())
-        .collect();
+    let warming: BTreeSet<Task> =
+        member_states.iter().flat_map(|member_state| member_state.before[WARMUP].clone()).collect();
     let mut free: BTreeSet<&Task> = tasks.keys().collect();
-    for state_of_member in member_states.iter_mut() {
-        let mut own = Vec::from_iter(
-            state_of_member.before[ACTIVE].iter().filter(|task| free.contains(task)),
-        );
+    for member_state in member_states.iter_mut() {
+        let mut own =
+            Vec::from_iter(member_state.before[ACTIVE].iter().filter(|task| free.contains(task)));
         // Sorting by partition keeps a part of each subtopology.
         own.sort_by_key(|task| (warming.contains(*task), task.1));
         own.truncate(least + usize::from(extra > 0));
@@ -139,29 +134,29 @@ fn place_active(
         for task in own.iter() {
             _ = free.remove(*task);
         }
-        state_of_member.after[ACTIVE].extend(own.into_iter().cloned());
+        member_state.after[ACTIVE].extend(own.into_iter().cloned());
     }
     let mut free = Vec::from_iter(free);
     free.sort_by_key(|task| (!warming.contains(*task), !tasks[*task]));
-    let near = holders(member_states, |state_of_member| {
-        let restored = state_of_member.offsets.into_iter().flat_map(|[restored, _]| restored);
+    let near = holders(member_states, |member_state| {
+        let restored = member_state.offsets.into_iter().flat_map(|[restored, _]| restored);
         let restored = restored.map(|offset| (offset.subtopology_id.clone(), offset.partition));
-        state_of_member.before.iter().flatten().cloned().chain(restored).collect()
+        member_state.before.iter().flatten().cloned().chain(restored).collect()
     });
     let mut loads = loads(member_states);
     let mut place = |task: &Task| {
-        let has_headroom = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
-        let nearness = |at: &usize| {
-            let state_of_member = &member_states[*at];
+        let has_capacity = |at: &usize| loads.load(*at) < least + usize::from(extra > 0);
+        let cost = |at: &usize| {
+            let member_state = &member_states[*at];
             let lag = member_states[*at].lag(task);
             let [_, has_standby, has_warmup] =
-                state_of_member.before.each_ref().map(|tasks| tasks.contains(task));
+                member_state.before.each_ref().map(|tasks| tasks.contains(task));
             (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), loads.load(*at), *at)
         };
         let at = (near.get(task).into_iter().flatten().copied())
             .chain(loads.lightest(&BTreeSet::new()))
-            .filter(has_headroom)
-            .min_by_key(nearness)
+            .filter(has_capacity)
+            .min_by_key(cost)
             .expect("the shares add up to all tasks");
         member_states[at].after[ACTIVE].insert(task.clone());
         loads.add(at);
@@ -178,11 +173,11 @@ fn place_standbys<'a>(
     tasks: impl Iterator<Item = &'a Task>,
     count: usize,
 ) {
-    let had = holders(member_states, |state_of_member| {
-        state_of_member.before.iter().flatten().cloned().collect()
+    let had = holders(member_states, |member_state| {
+        member_state.before.iter().flatten().cloned().collect()
     });
-    let have = holders(member_states, |state_of_member| {
-        state_of_member.after.iter().flatten().cloned().collect()
+    let have = holders(member_states, |member_state| {
+        member_state.after.iter().flatten().cloned().collect()
     });
     let mut loads = loads(member_states);
     for task in tasks {
@@ -205,8 +200,8 @@ fn holders(
     tasks: impl Fn(&MemberState<'_>) -> Vec<Task>,
 ) -> BTreeMap<Task, Vec<usize>> {
     let mut holders = BTreeMap::<_, Vec<_>>::new();
-    for (at, state_of_member) in member_states.iter().enumerate() {
-        for task in tasks(state_of_member) {
+    for (at, member_state) in member_states.iter().enumerate() {
+        for task in tasks(member_state) {
             holders.entry(task).or_default().push(at);
         }
     }
@@ -214,8 +209,8 @@ fn holders(
 }
 
 fn loads(member_states: &[MemberState<'_>]) -> Loads {
-    Loads::new(member_states.iter().map(|state_of_member| {
-        (state_of_member.process, state_of_member.after.iter().map(BTreeSet::len).sum())
+    Loads::new(member_states.iter().map(|member_state| {
+        (member_state.process, member_state.after.iter().map(BTreeSet::len).sum())
     }))
 }
 

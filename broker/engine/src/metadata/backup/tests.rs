@@ -135,7 +135,7 @@ fn only_the_exact_key_of_a_backup_parses() {
 fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
     let kind = |report| Assembly::new(&image(40), vec![report], |_| true).kind();
     assert_eq!(kind(report()), BackupKind::Consistent);
-    let flaws: [fn(&mut BrokerReport); 6] = [
+    let inconsistencies: [fn(&mut BrokerReport); 6] = [
         |it| it.logs.clear(),
         |it| it.coordinators.clear(),
         |it| it.idle_txn_coordinators.clear(),
@@ -143,7 +143,7 @@ fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
         |it| it.coordinators[0].leader_epoch = LeaderEpoch(-1),
         |it| it.idle_txn_coordinators[0].1 = LeaderEpoch(-1),
     ];
-    for (number, inconsistency) in flaws.into_iter().enumerate() {
+    for (number, inconsistency) in inconsistencies.into_iter().enumerate() {
         let mut report = report();
         inconsistency(&mut report);
         assert_eq!(kind(report), BackupKind::Inconsistent, "{number}");
@@ -151,7 +151,7 @@ fn a_backup_is_consistent_only_if_every_leader_has_reported_in_its_epoch() {
 }
 
 #[test]
-fn an_old_transaction_of_an_undeleted_topic_is_a_flaw_only_once_it_has_committed() {
+fn an_old_transaction_of_an_undeleted_topic_is_an_inconsistency_only_once_it_has_committed() {
     let (id, partition) = LOGS;
     let producer = ProducerId(8);
     let undeleted =

@@ -13,7 +13,7 @@ use super::Tier;
 pub(in crate::partition) struct KnownSegment {
     pub(in crate::partition) first: Offset,
     pub(in crate::partition) end: Offset,
-    pub(in crate::partition) youngest: TimestampMs,
+    pub(in crate::partition) max_timestamp: TimestampMs,
     pub(in crate::partition) bytes: u32,
     pub(in crate::partition) last_epoch: LeaderEpoch,
 }
@@ -74,11 +74,12 @@ impl Tier {
     }
 
     pub(in crate::partition) fn remote_segment_at(&self, index: usize) -> RemoteSegment {
-        let KnownSegment { first, end, youngest, bytes, last_epoch } = self.remote_segments[index];
+        let KnownSegment { first, end, max_timestamp, bytes, last_epoch } =
+            self.remote_segments[index];
         // Only committed remote segments are known, so one of the epoch ranges has it.
         let ranges = &self.log.epoch_ranges;
         let epoch_range = ranges[ranges.partition_point(|range| range.end < end)].id;
-        RemoteSegment { epoch_range, first, end, last_epoch, youngest, bytes: bytes.into() }
+        RemoteSegment { epoch_range, first, end, last_epoch, max_timestamp, bytes: bytes.into() }
     }
 
     /// Returns the offsets between the remote segment at this index and the one before it.
@@ -99,11 +100,11 @@ impl Tier {
             if !self.log.contains(&segment) {
                 continue;
             }
-            let RemoteSegment { first, end, last_epoch, youngest, .. } = segment;
+            let RemoteSegment { first, end, last_epoch, max_timestamp, .. } = segment;
             // No broker writes a remote segment of 4 GiB.
             let Ok(bytes) = u32::try_from(segment.bytes) else { continue };
             if self.find(first) != Some(segment) {
-                new.push(KnownSegment { first, end, youngest, bytes, last_epoch });
+                new.push(KnownSegment { first, end, max_timestamp, bytes, last_epoch });
             }
         }
         let Some(lowest) = new.iter().map(|segment| segment.first).min() else {

@@ -28,9 +28,9 @@ fn upload(partition: &mut Partition<Woken>, end: i64) -> RemoteSegment {
         partition.begin_upload(&next, end, next.from.get() as u64).expect("it is current");
     let bytes = (end.get() - next.from.get()) as u64 * BATCH_BYTES;
     let last_epoch = LeaderEpoch(1);
-    let youngest = TimestampMs(0);
+    let max_timestamp = TimestampMs(0);
     let remote_segment =
-        RemoteSegment { epoch_range, first: next.from, end, last_epoch, youngest, bytes };
+        RemoteSegment { epoch_range, first: next.from, end, last_epoch, max_timestamp, bytes };
     partition.finish_upload(remote_segment);
     remote_segment
 }
@@ -211,7 +211,7 @@ fn a_full_copy_counts_only_once_it_has_reached_the_end_of_the_log() {
 }
 
 #[test]
-fn the_cleaner_hurries_a_remote_segment_only_for_tombstones_that_expire_within_a_day() {
+fn the_cleaner_expedites_a_remote_segment_only_for_tombstones_that_expire_within_a_day() {
     let mut partition = synced(10);
     partition.plan_full_copy();
     for (delete_retention_ms, is_awaited) in [(86_400_000, false), (86_399_999, true)] {

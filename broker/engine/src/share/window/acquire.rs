@@ -96,12 +96,12 @@ impl Window {
     /// Returns the offset from which to read, or `None` if no record can be acquired, whatever the
     /// log has.
     pub fn wanted(&self) -> Option<i64> {
-        let has_headroom = self.has_headroom();
+        let has_capacity = self.has_capacity();
         let new = match &self.waiting {
             Some(waiting) => (waiting.len() < self.settings.waiting_max
-                && (has_headroom || waiting.known < self.end))
+                && (has_capacity || waiting.known < self.end))
                 .then_some(waiting.known),
-            None => has_headroom.then_some(self.end),
+            None => has_capacity.then_some(self.end),
         };
         let first = self.eligible(ALL).next().map(|(range, _)| range.start);
         first.or(new).filter(|_| self.held < self.settings.locks_max)
@@ -224,7 +224,7 @@ impl Window {
                 batch.records.is_none() || batch.records_from > waiting.known.max(start);
             waiting.known < end && (waiting.len() >= self.settings.waiting_max || lacks_records)
         };
-        if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_headroom())
+        if self.waiting.as_ref().is_some_and(is_refused) || (end > self.end && !self.has_capacity())
         {
             return false;
         }

@@ -66,7 +66,7 @@ impl Window {
                 format!("The group has reached share.partition.max.waiting.records={tracked}, and reads no further.")
             }
             _ if self.is_memory_limited => "The group's user has used up its part of client.memory.max.bytes, so the group reads no further.".into(),
-            _ if !self.has_headroom() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
+            _ if !self.has_capacity() => format!("The unfinished records form {RANGES_MAX} separate ranges, which is the limit, so the group reads no further."),
             _ => return None,
         })
     }

@@ -227,10 +227,10 @@ impl Window {
 
     /// Returns whether another leader would repeat no work: everything is stored, and no member
     /// holds a record. Dead letters count only if `awaits_dead_letters`.
-    pub fn is_quiet(&self, awaits_dead_letters: bool) -> bool {
-        let is_at_work =
+    pub fn is_quiescent(&self, awaits_dead_letters: bool) -> bool {
+        let is_in_progress =
             |(_, slot): (_, &Slot)| awaits_dead_letters || matches!(slot, Slot::Held(..));
-        self.written.1 == self.version && !self.locks(ALL).any(is_at_work)
+        self.written.1 == self.version && !self.locks(ALL).any(is_in_progress)
     }
 
     /// Returns the number of changes so far.
@@ -300,7 +300,7 @@ impl Window {
         }
     }
 
-    fn has_headroom(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.slots.len() < RANGES_MAX && !self.is_memory_limited
     }
 

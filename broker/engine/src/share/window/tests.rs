@@ -290,7 +290,7 @@ fn a_held_record_that_was_deleted_is_not_read_again() {
 }
 
 #[test]
-fn a_crowded_window_delivers_the_known_part_of_a_batch() {
+fn a_full_window_delivers_the_known_part_of_a_batch() {
     let mut queue = Queue::new(QueueSettings::default(), 10);
     queue.offsets("a", 2);
     queue.acknowledge("a", 0..1, RELEASE).expect("it holds it");
@@ -301,7 +301,7 @@ fn a_crowded_window_delivers_the_known_part_of_a_batch() {
 }
 
 #[test]
-fn deleted_records_are_given_up_once_nobody_holds_them() {
+fn deleted_records_are_given_up_once_no_member_holds_them() {
     let mut queue = Queue::new(QueueSettings::default(), 100);
     queue.offsets("a", 2);
     queue.window.follow_log_start(50);

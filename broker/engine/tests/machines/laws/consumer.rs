@@ -82,7 +82,7 @@ struct Client {
     reads: PartitionSet,
     /// The owned partitions in its last heartbeat, received or not. The next heartbeat lists them
     /// again only if they have changed.
-    said: Option<PartitionSet>,
+    reported: Option<PartitionSet>,
     /// The number of starts. Each start gets a new member id.
     starts: u8,
     /// True if a member that uses the classic protocol was told to rejoin.
@@ -102,7 +102,7 @@ struct Run {
     /// An earlier metadata image, which some brokers still have.
     older: Arc<Image>,
     steps: Vec<Step<Input>>,
-    heard: usize,
+    outputs_seen: usize,
 }
 
 impl Run {
@@ -115,7 +115,7 @@ impl Run {
             older: Arc::clone(&image),
             image,
             steps: Vec::new(),
-            heard: 0,
+            outputs_seen: 0,
         }
     }
 
@@ -214,12 +214,12 @@ impl Run {
             known.assigned.clone()
         };
         let joins = known.epoch == 0;
-        let says_all = joins || variant.is_multiple_of(3);
-        let reads =
-            (says_all || known.said.as_ref() != Some(&known.reads)).then(|| known.reads.clone());
-        known.said = Some(known.reads.clone());
+        let is_full_request = joins || variant.is_multiple_of(3);
+        let reads = (is_full_request || known.reported.as_ref() != Some(&known.reads))
+            .then(|| known.reads.clone());
+        known.reported = Some(known.reads.clone());
         let known = known.clone();
-        let pattern = says_all.then(|| (variant % 4 == 2).then(|| PATTERN.into()));
+        let pattern = is_full_request.then(|| (variant % 4 == 2).then(|| PATTERN.into()));
         let has_pattern = matches!(pattern, Some(Some(_)));
         let topics = || {
             if has_pattern {
@@ -238,12 +238,12 @@ impl Run {
             epoch: known.epoch,
             // Java's client sends the instance id in each heartbeat; franz-go sends it only when it
             // resends all unchanged fields.
-            instance_id: (client == 0 && says_all).then(|| "static".into()),
+            instance_id: (client == 0 && is_full_request).then(|| "static".into()),
             rack: None,
             client_id: "c".into(),
             client_host: "/h".into(),
-            rebalance_timeout: says_all.then_some(Duration::from_secs(20)),
-            topics: says_all.then(topics),
+            rebalance_timeout: is_full_request.then_some(Duration::from_secs(20)),
+            topics: is_full_request.then(topics),
             pattern,
             matched: has_pattern.then(|| Self::found(image)),
             assignor: ["uniform", "range"].get(usize::from(variant % 7)).map(|name| (*name).into()),
@@ -321,7 +321,7 @@ impl Run {
             let topic = self.image.topics().by_id(*id)?.name.clone();
             Some(TopicPartition { topic, partition: *partition })
         };
-        let said = embedded::Subscription {
+        let subscription = embedded::Subscription {
             topics: TOPICS.map(topic).into(),
             owned: known.reads.iter().filter_map(partition).collect(),
             ..embedded::Subscription::default()
@@ -336,7 +336,7 @@ impl Run {
             session_timeout: Duration::from_secs(30),
             rebalance_timeout: Duration::from_secs(20),
             protocol_type: "consumer".into(),
-            protocols: vec![Protocol { name: "range".into(), metadata: said.encode() }],
+            protocols: vec![Protocol { name: "range".into(), metadata: subscription.encode() }],
             reason: None,
             requires_known_member_id: false,
             supports_skipping_assignment: false,
@@ -452,11 +452,11 @@ impl Run {
         let step = Step { wait, input: Input::Request(ticket, request) };
         self.host.step(&step)?;
         self.steps.push(step);
-        let said = self.host.said.split_off(self.heard);
-        let answer = said.iter().find(|(_, output)| output.ticket == ticket);
+        let outputs = self.host.outputs.split_off(self.outputs_seen);
+        let answer = outputs.iter().find(|(_, output)| output.ticket == ticket);
         let answer = answer.map(|(_, output)| output.reply.clone());
-        self.host.said.extend(said);
-        self.heard = self.host.said.len();
+        self.host.outputs.extend(outputs);
+        self.outputs_seen = self.host.outputs.len();
         Ok(answer)
     }
 
@@ -495,8 +495,8 @@ fn image(counts: &[i32]) -> Arc<Image> {
 #[test]
 fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     let mut run = Run::begin();
-    for says_all in [true, false, true] {
-        let variant = if says_all { 3 } else { 1 };
+    for is_full_request in [true, false, true] {
+        let variant = if is_full_request { 3 } else { 1 };
         run.send_consumer(0, variant, Duration::from_secs(1)).expect("the heartbeat is answered");
         let group = run.group().expect("the group has a member");
         let names: Vec<_> =
@@ -516,7 +516,7 @@ fn the_generated_plans_cover_every_error() {
         let mut run = Run::begin();
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
         run.play(&plan).expect("the laws hold");
-        for (_, output) in &run.host.said {
+        for (_, output) in &run.host.outputs {
             match &output.reply {
                 Reply::ConsumerHeartbeat(Err(refused)) => drop(seen.insert(refused.code.name())),
                 Reply::ConsumerHeartbeat(Ok(reply)) if reply.stale_pattern.is_some() => {

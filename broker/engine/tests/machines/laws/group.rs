@@ -281,18 +281,18 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
-    let mut heard = 0;
+    let mut outputs_seen = 0;
     for of in plan {
         let step = clients.step(*of);
         senders.extend(step.input.ticket().map(|ticket| (ticket, of.client)));
         host.step(&step)?;
         steps.push(step);
-        for (_, output) in &host.said[heard..] {
+        for (_, output) in &host.outputs[outputs_seen..] {
             if let Some(&client) = senders.get(&output.ticket) {
                 clients.on_reply(client, &output.reply);
             }
         }
-        heard = host.said.len();
+        outputs_seen = host.outputs.len();
     }
     Ok(steps)
 }
@@ -336,7 +336,7 @@ proptest! {
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
         let mut open: BTreeSet<_> = steps.iter().filter_map(|step| step.input.ticket()).collect();
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             prop_assert!(open.remove(&output.ticket), "{:?} was answered twice", output.ticket);
         }
         let parked: BTreeSet<_> = host.machine.parked().collect();
@@ -392,7 +392,7 @@ proptest! {
     fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        for (release, output) in played(&subject, &steps).map_err(TestCaseError::fail)?.said {
+        for (release, output) in played(&subject, &steps).map_err(TestCaseError::fail)?.outputs {
             let is_harmless = match &output.reply {
                 Reply::JoinGroup(reply) => !reply.error.is_none(),
                 Reply::SyncGroup(reply) => !reply.error.is_none(),
@@ -421,7 +421,7 @@ fn the_generated_plans_cover_every_state_and_record_type() {
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
         let steps = run(&subject, &plan).expect("the laws hold");
         let host = played(&subject, &steps).expect("the laws hold");
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             match &output.reply {
                 Reply::DescribeGroup(group) => drop(seen.insert(group.state.name())),
                 Reply::SyncGroup(reply) => drop(seen.insert(reply.error.name())),

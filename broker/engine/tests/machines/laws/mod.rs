@@ -64,7 +64,7 @@ pub(crate) struct TestHost<'a, S: Subject> {
     /// The records, as stored by the host.
     pub(crate) log: Vec<<S::Machine as Machine>::Record>,
     /// The outputs.
-    pub(crate) said: Outputs<S::Machine>,
+    pub(crate) outputs: Outputs<S::Machine>,
 }
 
 impl<S: Subject> Debug for TestHost<'_, S> {
@@ -84,7 +84,7 @@ impl<'a, S: Subject> TestHost<'a, S> {
     /// Creates a new machine at the start time.
     pub(crate) fn new(subject: &'a S) -> Self {
         let now = Now { instant: Instant::default(), wall: START };
-        Self { subject, machine: subject.fresh(), now, log: Vec::new(), said: Vec::new() }
+        Self { subject, machine: subject.fresh(), now, log: Vec::new(), outputs: Vec::new() }
     }
 
     /// Lets time pass, tick by tick, then delivers the input.
@@ -133,7 +133,7 @@ impl<'a, S: Subject> TestHost<'a, S> {
             self.machine.apply(record);
         }
         self.log.extend(records);
-        self.said.extend(outputs);
+        self.outputs.extend(outputs);
         self.subject.check(&self.machine)
     }
 
@@ -222,8 +222,8 @@ pub(crate) fn determinism<S: Subject>(
     if one.log != two.log {
         return Err(format!("determinism: records {:#?}\nand {:#?}", one.log, two.log));
     }
-    if one.said != two.said {
-        return Err(format!("determinism: outputs {:#?}\nand {:#?}", one.said, two.said));
+    if one.outputs != two.outputs {
+        return Err(format!("determinism: outputs {:#?}\nand {:#?}", one.outputs, two.outputs));
     }
     Ok(())
 }

@@ -5,29 +5,29 @@ use sapwood_engine::machine::Out;
 
 use super::*;
 
-/// A machine that counts. Each flaw breaks one law.
+/// A machine that counts. Each bug breaks one law.
 #[derive(Default)]
 struct Counter {
-    flaw: Flaw,
+    bug: Bug,
     hard: u64,
     soft: u64,
     wants: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
-enum Flaw {
+enum Bug {
     #[default]
     None,
     /// Changes hard state in `handle`.
-    HandleMoves,
+    HandleChangesState,
     /// Changes more hard state than it records.
     RecordsLess,
     /// Emits outputs that do not depend on its inputs alone.
-    Chance,
+    Nondeterministic,
     /// Is invalid without its soft state.
     NeedsSoft,
     /// Asks for ticks forever.
-    Restless,
+    TicksForever,
 }
 
 thread_local! {
@@ -41,21 +41,22 @@ impl Machine for Counter {
     type Output = u64;
 
     fn handle(&mut self, now: Now, input: u64, out: &mut Out<Self>) {
-        if self.flaw == Flaw::HandleMoves {
+        if self.bug == Bug::HandleChangesState {
             self.hard += 1;
         }
-        if self.flaw == Flaw::Restless {
+        if self.bug == Bug::TicksForever {
             self.wants = Some(now.instant);
         }
         self.soft += input;
         out.record(input);
-        let noise = if self.flaw == Flaw::Chance { NOISE.replace(NOISE.get() + 1) } else { 0 };
+        let noise =
+            if self.bug == Bug::Nondeterministic { NOISE.replace(NOISE.get() + 1) } else { 0 };
         out.now(self.hard + noise);
     }
 
     fn apply(&mut self, record: &u64) {
         self.hard += record;
-        if self.flaw == Flaw::RecordsLess {
+        if self.bug == Bug::RecordsLess {
             self.hard += self.soft;
         }
     }
@@ -65,14 +66,14 @@ impl Machine for Counter {
     }
 }
 
-struct Counting(Flaw);
+struct Counting(Bug);
 
 impl Subject for Counting {
     type Machine = Counter;
     type HardState = u64;
 
     fn fresh(&self) -> Counter {
-        Counter { flaw: self.0, ..Counter::default() }
+        Counter { bug: self.0, ..Counter::default() }
     }
 
     fn hard(&self, machine: &Counter) -> u64 {
@@ -84,31 +85,31 @@ impl Subject for Counting {
     }
 
     fn check(&self, machine: &Counter) -> Result<(), String> {
-        let is_lost = machine.flaw == Flaw::NeedsSoft && machine.hard > 0 && machine.soft == 0;
+        let is_lost = machine.bug == Bug::NeedsSoft && machine.hard > 0 && machine.soft == 0;
         if is_lost { Err("soft state is lost".into()) } else { Ok(()) }
     }
 }
 
-fn check_laws(flaw: Flaw) -> Result<(), Violation> {
+fn check_laws(bug: Bug) -> Result<(), Violation> {
     let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
-    hold(&Counting(flaw), &steps)
+    hold(&Counting(bug), &steps)
 }
 
 #[test]
 fn a_correct_machine_passes() {
-    assert_eq!(check_laws(Flaw::None), Ok(()));
+    assert_eq!(check_laws(Bug::None), Ok(()));
 }
 
 #[test]
 fn each_flaw_is_detected() {
-    for (flaw, word) in [
-        (Flaw::HandleMoves, "handle has changed hard state"),
-        (Flaw::RecordsLess, "replay"),
-        (Flaw::Chance, "determinism"),
-        (Flaw::NeedsSoft, "soft state is lost"),
-        (Flaw::Restless, "forever"),
+    for (bug, word) in [
+        (Bug::HandleChangesState, "handle has changed hard state"),
+        (Bug::RecordsLess, "replay"),
+        (Bug::Nondeterministic, "determinism"),
+        (Bug::NeedsSoft, "soft state is lost"),
+        (Bug::TicksForever, "forever"),
     ] {
-        let error = check_laws(flaw).expect_err(word);
+        let error = check_laws(bug).expect_err(word);
         assert!(error.contains(word), "{error}");
     }
 }

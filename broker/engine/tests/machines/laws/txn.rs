@@ -81,7 +81,7 @@ struct Clients {
     markers: Vec<Markers>,
 }
 
-const NOBODY: Producer = Producer { id: ProducerId(-1), epoch: ProducerEpoch(0) };
+const NO_PRODUCER: Producer = Producer { id: ProducerId(-1), epoch: ProducerEpoch(0) };
 
 fn id(client: u8) -> TransactionalId {
     if client.is_multiple_of(2) { "copier" } else { "bank" }.into()
@@ -105,7 +105,7 @@ impl Clients {
         let Move { kind, client, variant, .. } = of;
         let id = id(client);
         let known = self.producers.get(&client).copied();
-        let producer = known.unwrap_or(NOBODY);
+        let producer = known.unwrap_or(NO_PRODUCER);
         let request: Request = match kind {
             0..=3 => {
                 let timeout = Duration::from_secs(u64::from(variant % 70));
@@ -142,7 +142,7 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
-    let mut heard = 0;
+    let mut outputs_seen = 0;
     for of in plan {
         let step = clients.step(*of);
         if let Input::Request(ticket, _) = &step.input {
@@ -150,7 +150,7 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
         }
         host.step(&step)?;
         steps.push(step);
-        for (_, output) in &host.said[heard..] {
+        for (_, output) in &host.outputs[outputs_seen..] {
             match output {
                 Output::Reply(
                     ticket,
@@ -162,14 +162,14 @@ fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violat
                 Output::Reply(..) => {}
             }
         }
-        heard = host.said.len();
+        outputs_seen = host.outputs.len();
     }
     Ok(steps)
 }
 
 /// The last decision sent to the partitions, by transactional id.
-fn last_decisions(said: &[(Release, Output)]) -> BTreeMap<TransactionalId, u64> {
-    let decisions = said.iter().filter_map(|(_, output)| match output {
+fn last_decisions(outputs: &[(Release, Output)]) -> BTreeMap<TransactionalId, u64> {
+    let decisions = outputs.iter().filter_map(|(_, output)| match output {
         Output::Markers(markers) => Some((markers.id.clone(), markers.decision)),
         Output::Reply(..) => None,
     });
@@ -197,7 +197,7 @@ proptest! {
             Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let mut open: BTreeSet<_> = requests.collect();
-        for (release, output) in &host.said {
+        for (release, output) in &host.outputs {
             let Output::Reply(ticket, reply) = output else { continue };
             prop_assert!(open.remove(ticket), "{ticket:?} was answered twice");
             let is_refusal = matches!(
@@ -237,7 +237,7 @@ proptest! {
             };
             prop_assert!(is_legal, "{id} goes from {earlier:?} to {:?}", value.state);
         }
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             let Output::Reply(_, reply) = output else { continue };
             if let Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer)) = reply {
                 prop_assert!(producer.epoch.get() < i16::MAX, "{producer:?} cannot be fenced");
@@ -258,7 +258,7 @@ proptest! {
         });
         let senders: BTreeMap<Ticket, u8> = sent.collect();
         let mut owners = BTreeMap::new();
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             if let Output::Reply(ticket, Reply::InitProducer(Ok(producer)) | Reply::EndTransaction(Ok(producer))) = output {
                 let client = senders[ticket];
                 let epoch = (producer.id, producer.epoch);
@@ -276,7 +276,7 @@ proptest! {
         for Step { wait, input } in steps {
             host.wait(wait).map_err(TestCaseError::fail)?;
             let before = host.machine.stored().clone();
-            let decided = last_decisions(&host.said);
+            let decided = last_decisions(&host.outputs);
             host.step(&Step { wait: Duration::ZERO, input: input.clone() }).map_err(TestCaseError::fail)?;
             for (id, now) in host.machine.stored() {
                 let was = before.get(id).map(|before| before.state);
@@ -298,13 +298,13 @@ proptest! {
             _ => None,
         });
         let requests: BTreeMap<Ticket, &EndTransaction> = requests.collect();
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             let Output::Reply(ticket, Reply::EndTransaction(Ok(_))) = output else { continue };
             let EndTransaction { id, producer, outcome, next: Some(_) } = requests[ticket] else { continue };
-            let of_his = |record: &&Record| {
+            let is_of_producer = |record: &&Record| {
                 record.id == *id && record.value.as_ref().is_some_and(|value| value.ended_by == Some(*producer))
             };
-            let ends: BTreeSet<_> = host.log.iter().filter(of_his).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
+            let ends: BTreeSet<_> = host.log.iter().filter(is_of_producer).filter_map(|record| record.value.as_ref()).map(|value| value.state.name()).collect();
             let expected = [State::Preparing(*outcome).name(), State::Complete(*outcome).name()];
             prop_assert!(!ends.is_empty() && ends.iter().all(|state| expected.contains(state)), "{producer:?} was told {outcome:?}: {ends:?}");
         }
@@ -338,7 +338,7 @@ fn the_generated_plans_cover_every_state_and_error() {
         for record in &host.log {
             seen.insert(record.value.as_ref().map_or("forgotten", |value| value.state.name()));
         }
-        for (_, output) in &host.said {
+        for (_, output) in &host.outputs {
             let Output::Reply(_, reply) = output else { continue };
             let error = match reply {
                 Reply::InitProducer(Err(error))

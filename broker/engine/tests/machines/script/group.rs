@@ -466,7 +466,7 @@ fn subscription<'a>(topics: impl Iterator<Item = &'a str>, owned: &str) -> Bytes
 }
 
 /// Declares a test for each script, named after its file.
-macro_rules! stories {
+macro_rules! scripts {
     ($($name:ident)*) => {
         $(
             #[test]
@@ -478,8 +478,8 @@ macro_rules! stories {
         #[test]
         fn every_script_has_a_test() {
             let tested = [$(stringify!($name)),*];
-            let folder = std::fs::read_dir(folder()).expect("list the scripts");
-            for script in folder {
+            let scripts = std::fs::read_dir(scripts_dir()).expect("list the scripts");
+            for script in scripts {
                 let path = script.expect("an entry").path();
                 let name = path.file_stem().and_then(|name| name.to_str()).expect("a name");
                 assert!(tested.contains(&name), "no test runs {name}");
@@ -488,16 +488,16 @@ macro_rules! stories {
     };
 }
 
-fn folder() -> PathBuf {
+fn scripts_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/scripts")
 }
 
 fn tell(name: &str) -> Result<(), String> {
-    let path = folder().join(name).with_extension("txt");
+    let path = scripts_dir().join(name).with_extension("txt");
     super::check(&path, &mut Scenario::new(GroupConfig::default()))
 }
 
-stories! {
+scripts! {
     a_deleted_topic_reaches_only_its_groups
     administrators_remove_static_members
     assignments_have_limits

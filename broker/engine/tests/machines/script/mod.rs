@@ -6,7 +6,7 @@
 //! the file instead, for the author to review.
 //!
 //! ```text
-//! # A heartbeat from nobody.
+//! # A heartbeat from an unknown member.
 //! heartbeat a id=ghost
 //! ---
 //! 0ns a: heartbeat UNKNOWN_MEMBER_ID
@@ -89,7 +89,7 @@ fn play(script: &str, player: &mut impl Player) -> Result<String, String> {
         if !seen.is_empty() {
             seen.push('\n');
         }
-        let mut is_mute = true;
+        let mut is_comment_only = true;
         let mut results = Vec::new();
         for line in commands.lines() {
             writeln!(seen, "{line}").expect("write to a string");
@@ -97,11 +97,11 @@ fn play(script: &str, player: &mut impl Player) -> Result<String, String> {
                 continue;
             }
             if let Some(command) = Command::parse(line) {
-                is_mute = false;
+                is_comment_only = false;
                 results.extend(player.play(&command).map_err(|error| format!("{line}: {error}"))?);
             }
         }
-        if !is_mute {
+        if !is_comment_only {
             seen.push_str("---\n");
             for result in &results {
                 writeln!(seen, "{result}").expect("write to a string");

@@ -15,7 +15,7 @@ fn request(line: &str, body: &Value) -> Request {
 }
 
 #[test]
-fn a_remembered_comparison_still_pays_for_its_source_in_each_answer() {
+fn a_remembered_comparison_still_counts_its_source_in_each_answer() {
     let mut registry = Registry::default();
     registry.call("PUT /config", &json!({"compatibility": "BACKWARD_TRANSITIVE"}));
     write_version(&mut registry, "leaf", 1, &[]);
@@ -46,7 +46,7 @@ fn a_release_drops_the_parsed_schemas() {
 }
 
 #[test]
-fn a_tree_pays_for_each_node() {
+fn each_node_of_a_tree_counts() {
     let tree = json!({"tree": (0..50).fold(json!(0), |inner, _| json!({"": inner}))});
     let cases = [
         ("POST /subjects/a/versions", with(schema(1), "metadata", tree.clone())),

@@ -16,7 +16,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::prelude::*;
 use crate::coordinators::share_calls;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 use crate::queues::dead_letters::why_unsuitable;
 use crate::scheduling::Tenant;
 
@@ -95,7 +95,7 @@ pub(super) async fn authorize(
     }) {
         return Err(ApiError::new(
             ErrorCode::InvalidConfig,
-            format!("Topic {topic} takes no dead letters: it {why}."),
+            format!("Topic {topic} accepts no dead letters: it {why}."),
         ));
     } else if permissions.are_unchecked()
         || !new(COPY)
@@ -106,12 +106,12 @@ pub(super) async fn authorize(
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![WantedGroup { group_id: wire(&resource.name), topics: None }],
     };
-    // The response takes as long as the user's group has partitions to look up.
+    // The response time grows with the group's partitions, so the tenant gets its own connection.
     let tenant = permissions.grant().map(|user| Tenant::of(Some(&user.principal), user.address));
-    let lane = tenant.map_or(Lane::Shared, Lane::Tenant);
+    let class = tenant.map_or(ConnectionClass::Shared, ConnectionClass::Tenant);
     let group = share_calls::call_group_coordinator(
         &broker.coordinators,
-        lane,
+        class,
         &resource.name,
         &request,
         0,

@@ -58,7 +58,7 @@ pub(super) fn may_describe_links(permissions: &Permissions) -> Result<(), Denial
 }
 
 /// Declares the limit and the permissions of a change to links. A link creates topics and ACLs, and
-/// changes quotas, so it takes two.
+/// changes quotas, so it needs both Alter and AlterConfigs.
 macro_rules! changes_links {
     () => {
         const BYTES_MAX: usize = 1 << 20;

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::api::ExtensionHandlers;
 use crate::api::prelude::*;
-use crate::peers::Lane;
+use crate::peers::ConnectionClass;
 
 /// The maximum time to wait for a coordinator that is being created, elected or loaded. These
 /// clients do not retry.
@@ -43,7 +43,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
         return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &why));
     }
     let permissions = call.permissions.clone();
-    let lane = Lane::Tenant(call.peer.tenant());
+    let class = ConnectionClass::Tenant(call.peer.tenant());
     Stage::Running(Box::pin(async move {
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
             broker.topic_creator().auto_create(vec![CoordinatorKind::Group.topic()]).await;
@@ -65,7 +65,7 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
                 && let Ok(response) = broker
                     .node
                     .peers
-                    .call_in_lane("offsets", lane.clone(), other, &request, head.version)
+                    .call_in_class("offsets", class.clone(), other, &request, head.version)
                     .await
                 && !lacks_coordinator::<A>(&response)
             {

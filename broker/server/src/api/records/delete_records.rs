@@ -166,7 +166,7 @@ fn delete(
     let topic = TopicRef::Name(topic);
     let hosted = broker.partitions.find(&topics, topic, index)?;
     let config = topics.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?.config();
-    let circumstances = broker.partitions.retention_context(hosted, &config);
+    let context = broker.partitions.retention_context(hosted, &config);
     let mut partition = hosted.lock()?;
     // A leader that may have been replaced must not delete.
     partition.leader_under(&broker.node.peers.lease.current())?;
@@ -174,7 +174,7 @@ fn delete(
     let before = if before == Offset(-1) { partition.offsets().high_watermark } else { before };
     let reason = DeletionReason::Request(before);
     let Range { start: from, end: to } =
-        broker.partitions.delete_records((hosted, &mut partition), reason, &circumstances)?;
+        broker.partitions.delete_records((hosted, &mut partition), reason, &context)?;
     let deletion = partition.deletion(before)?;
     drop(partition);
     // Kafka Streams trims its repartition topics all the time.

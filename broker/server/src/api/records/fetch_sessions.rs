@@ -278,11 +278,8 @@ mod tests {
         }
     }
 
-    /// Returns the partitions that a pass reads, if the response has headroom for all or for none.
-    fn pass(
-        session: &Mutex<Session>,
-        has_headroom: bool,
-    ) -> (Vec<(Key, PartitionRequest)>, PassId) {
+    /// Returns the partitions that a pass reads, if the response has space for all or for none.
+    fn pass(session: &Mutex<Session>, has_space: bool) -> (Vec<(Key, PartitionRequest)>, PassId) {
         let parameters = FetchParameters {
             reader: Reader::Consumer(Isolation::ReadUncommitted),
             followers_serve: false,
@@ -292,9 +289,9 @@ mod tests {
             links: None,
         };
         let mut read = Vec::new();
-        let id = session.lock().pass(parameters, has_headroom, |key, wanted, _| {
+        let id = session.lock().pass(parameters, has_space, |key, wanted, _| {
             read.push((key.clone(), *wanted));
-            has_headroom
+            has_space
         });
         (read, id)
     }
@@ -367,7 +364,7 @@ mod tests {
         };
         assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(SessionState::Sessionless(_))));
         let Ok(SessionState::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else {
-            panic!("it has room")
+            panic!("the cache has space")
         };
         assert_eq!(open(id, 1, 1000).err(), Some(ErrorCode::FetchSessionIdNotFound));
         assert_eq!(small_pool.held(MemoryCategory::Sessions), 0);
@@ -400,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_skips_idle_partitions_and_reads_the_backlog_only_with_headroom() {
+    fn a_pass_skips_idle_partitions_and_reads_the_backlog_only_while_there_is_space() {
         let sessions = Sessions::new(Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let (_, id) = pass(&session, true);

@@ -117,7 +117,9 @@ async fn search_remote_logs(
                 let time_charge = quota_owner.time_charge();
                 let search = Search { partitions, hosted: &hosted, tenant, queue, time_charge };
                 let found = match time {
-                    MAX_TIMESTAMP => timeout_at(deadline, Box::pin(search.youngest())).await,
+                    MAX_TIMESTAMP => {
+                        timeout_at(deadline, Box::pin(search.with_max_timestamp())).await
+                    }
                     _ => timeout_at(deadline, Box::pin(search.first_at(TimestampMs(time)))).await,
                 };
                 (hosted.key(), found.unwrap_or(Err(ErrorCode::RequestTimedOut)))
@@ -209,7 +211,7 @@ fn listed(
     let found = match searched.get(&hosted.key()).copied() {
         Some(found) => Ok(found?),
         // The first local segment was deleted after the remote searches.
-        None if has_history => return Err(ErrorCode::OffsetNotAvailable),
+        None if has_remote_only_records => return Err(ErrorCode::OffsetNotAvailable),
         None => search.run(),
     };
     match found {

@@ -56,7 +56,7 @@ impl RecordResources {
 
 /// Returns how many bytes of records the next response to a tenant may have without a
 /// [permit](MemoryPool::acquire_oversize_permit).
-pub(crate) fn affordable_bytes(memory_pool: &MemoryPool) -> usize {
+pub(crate) fn response_bytes_max(memory_pool: &MemoryPool) -> usize {
     // One response gets half of the headroom, so that it leaves some to the tenant's other clients.
     let share = memory_pool.headroom_for_records() / 2;
     if share >= SCARCE_BYTES_MAX {

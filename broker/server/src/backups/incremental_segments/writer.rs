@@ -111,8 +111,9 @@ impl Writer<'_> {
         let mut content = Content::default();
         while content.bytes < bytes_max {
             let Some((log_dir, group)) = take_group(&mut waiting) else { break };
-            let headroom = CHUNK_BYTES.min(bytes_max - content.bytes);
-            let read = move |partitions: &Partitions| read_chunk(partitions, group, headroom);
+            let remaining_bytes = CHUNK_BYTES.min(bytes_max - content.bytes);
+            let read =
+                move |partitions: &Partitions| read_chunk(partitions, group, remaining_bytes);
             let Some(chunk) = read_from_disk(partitions, log_dir, read).await else { continue };
             content.add(chunk.slices, chunk.batches);
             for pending in chunk.rest.into_iter().rev() {
@@ -184,18 +185,18 @@ async fn read_from_disk<T: Send + 'static>(
     run_cold(partitions, &tenant, log_dir, move || read(&shared)).await.ok()
 }
 
-/// Reads one partition after the other, until the batches fill `headroom`. Blocks.
+/// Reads one partition after the other, until the batches fill `remaining_bytes`. Blocks.
 fn read_chunk(
     partitions: &Partitions,
     mut rest: VecDeque<PendingBatches>,
-    mut headroom: u64,
+    mut remaining_bytes: u64,
 ) -> Chunk {
     let mut slices = Vec::new();
     let mut chunks = Vec::new();
-    while headroom > 0 {
+    while remaining_bytes > 0 {
         let Some(mut pending) = rest.pop_front() else { break };
-        let Some((slice, batches)) = pending.read(partitions, headroom) else { continue };
-        headroom = headroom.saturating_sub(slice.bytes);
+        let Some((slice, batches)) = pending.read(partitions, remaining_bytes) else { continue };
+        remaining_bytes = remaining_bytes.saturating_sub(slice.bytes);
         slices.push(slice);
         chunks.push(batches);
         if !pending.is_empty() {

@@ -15,7 +15,7 @@ pub enum RestoreError {
         "remote.store.url is not set. Set it to the store of the cluster that wrote the backup"
     )]
     NoStore,
-    /// A request has failed for good.
+    /// A request has failed permanently.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The store does not have the backup with this key.
@@ -78,7 +78,7 @@ pub enum RestoreError {
     )]
     OtherRestore(PathBuf),
     /// A disk is full or has failed.
-    #[error("cannot write to {}: {why}. If the disk is full, make room. Then run the command again", path.display())]
+    #[error("cannot write to {}: {why}. If the disk is full, free some space. Then run the command again", path.display())]
     Disk {
         /// The directory.
         path: PathBuf,

@@ -221,6 +221,6 @@ fn move_to_trash(
         high_watermark: end,
         end,
     };
-    let moved = target.files.disk().rename(path, &path.with_file_name(log.folder().name()));
+    let moved = target.files.disk().rename(path, &path.with_file_name(log.subdir().name()));
     moved.map_err(|error| RestoreError::disk(path, &error))
 }

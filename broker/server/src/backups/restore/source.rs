@@ -137,7 +137,7 @@ impl Source {
         self.remote_segments
             .values()
             .filter_map(|remote_segments| remote_segments.first())
-            .map(|remote_segment| remote_segment.youngest)
+            .map(|remote_segment| remote_segment.max_timestamp)
             .min()
     }
 

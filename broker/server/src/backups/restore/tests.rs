@@ -22,7 +22,7 @@ use protocol::ids::{
 use raft::Adopted;
 use storage::checkpoint::{Checkpoint, start_checksum};
 use storage::dir::{
-    DirectoryId, Folder, LogDir, Owner, TrashedLog, check_siblings, lock, refuse_foreign,
+    DirectoryId, LogDir, Owner, Subdir, TrashedLog, check_siblings, lock, refuse_foreign,
 };
 use storage::disk::{Disk, MemDisk};
 use storage::log::{Log, LogConfig, OpenContext};
@@ -234,8 +234,14 @@ impl Setup {
         let epoch_ranges = [EpochRange { id, first, end }].into();
         self.backup.logs[index as usize].remote =
             RemoteLog { start: first, epoch_ranges, is_compacted, ..RemoteLog::default() };
-        let remote_segment =
-            RemoteSegment { epoch_range: id, first, end, last_epoch: EPOCH, youngest: TIME, bytes };
+        let remote_segment = RemoteSegment {
+            epoch_range: id,
+            first,
+            end,
+            last_epoch: EPOCH,
+            max_timestamp: TIME,
+            bytes,
+        };
         let name = RemoteSegmentName { partition: key(index), remote_segment };
         let index = RemoteSegmentIndex::build(&name, batches, Vec::new()).encode();
         self.store.objects.lock().insert(name.key(), [&content[..], &index[..]].concat().into());
@@ -328,8 +334,8 @@ fn logs_in(dir: &LogDir) -> Vec<Found> {
     assert_eq!(start_checksum::matches(dir.disk(), dir.path(), &starts), Some(true));
     let files = OpenFiles::new(dir.disk().clone(), FILES);
     let mut found = Vec::new();
-    for folder in dir.folders().expect("readable") {
-        let Folder::Partition(id) = folder else { continue };
+    for subdir in dir.subdirs().expect("readable") {
+        let Subdir::Partition(id) = subdir else { continue };
         let start = starts.get(&id).copied().unwrap_or_default();
         let end = points[&id];
         let opening = OpenContext {
@@ -404,7 +410,7 @@ async fn a_restore_onto_a_full_disk_can_be_repeated() {
     disk.set_capacity(Some(500));
     assert!(setup.refusal(&disk).await.contains("If the disk is full"));
     disk.set_capacity(None);
-    setup.restore(&disk).await.expect("it has room");
+    setup.restore(&disk).await.expect("the disk has space");
     assert_eq!(start(&disk), found_in_varied());
 }
 

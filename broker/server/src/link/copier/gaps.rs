@@ -1,7 +1,7 @@
 //! Gaps: offsets that the source has compacted away before they were copied.
 //!
 //! A gap is harmless unless it held a tombstone or a transaction marker for a record that the copy
-//! has. That record would stay here for good, or be committed by the producer's next marker. The
+//! has. That record would stay here forever, or be committed by the producer's next marker. The
 //! source keeps both for `delete.retention.ms`, so the copy may pass a gap only if it was complete
 //! within that time.
 

@@ -16,7 +16,7 @@ use crate::logs::hosted::Key;
 
 /// A directory of a partition that is being created or removed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PendingFolder {
+pub(crate) struct PendingDir {
     pub(crate) log_dir: LogDirId,
     /// True if an attempt has failed.
     pub(crate) has_failed: bool,
@@ -67,7 +67,7 @@ impl Partitions {
         };
         let open = hosted.iter().map(|hosted| (hosted.key(), condition(hosted)));
 
-        let pending = self.pending_folders.lock();
+        let pending = self.pending_dirs.lock();
         // A log that is leaving the trash has not failed. If it left the ISR, the other replicas
         // would not compare their logs with it.
         let is_being_restored = |id: &TopicPartition| {
@@ -78,8 +78,8 @@ impl Partitions {
         };
         let mut closed = self.dirs.unopened();
         closed.retain(|id| !is_being_restored(id));
-        for (id, folder) in &*pending {
-            if folder.has_failed || dirs[folder.log_dir.index()] == Condition::Failed {
+        for (id, pending_dir) in &*pending {
+            if pending_dir.has_failed || dirs[pending_dir.log_dir.index()] == Condition::Failed {
                 closed.push(id.clone());
             }
         }

@@ -28,7 +28,7 @@ use platform::{Platform, Random};
 use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::Checkpoint;
 use storage::dir::{
-    self, ClusterId, DirectoryId, Folder, Generations, Move, Owner, RetireReason, TrashedLog,
+    self, ClusterId, DirectoryId, Generations, Move, Owner, RetireReason, Subdir, TrashedLog,
 };
 use storage::disk::Disk;
 use storage::files::OpenFiles;
@@ -176,12 +176,12 @@ impl LogDirs {
         let mut found = Vec::<FoundLog>::new();
         let mut moves = Vec::new();
         let mut dir_by_partition = HashMap::new();
-        let folders = dir::recover_moves(&self.stores().collect::<Vec<_>>())?;
-        for (dir, folders) in self.iter().zip(folders) {
+        let subdirs = dir::recover_moves(&self.stores().collect::<Vec<_>>())?;
+        for (dir, subdirs) in self.iter().zip(subdirs) {
             let log_dir = dir.id;
-            for folder in folders {
-                match folder {
-                    Folder::Partition(partition) => {
+            for subdir in subdirs {
+                match subdir {
+                    Subdir::Partition(partition) => {
                         if let Some(&first) = dir_by_partition.get(&partition) {
                             if self.set_aside_duplicate(&partition, first, log_dir)? == log_dir {
                                 continue;
@@ -191,18 +191,18 @@ impl LogDirs {
                         dir_by_partition.insert(partition.clone(), log_dir);
                         found.push(FoundLog { partition, log_dir });
                     }
-                    Folder::Deleting(_) => dir.store.remove(&folder)?,
-                    Folder::Future(_) => {
-                        if let Some(unfinished) = Move::of(&folder) {
+                    Subdir::Deleting(_) => dir.store.remove(&subdir)?,
+                    Subdir::Future(_) => {
+                        if let Some(unfinished) = Move::of(&subdir) {
                             moves.push((unfinished, log_dir));
                         }
                     }
-                    Folder::Trash(name) => {
+                    Subdir::Trash(name) => {
                         if let Some(log) = TrashedLog::parse(&name) {
                             self.found_in_trash(log_dir, log)?;
                         }
                     }
-                    Folder::Stray(_) => {}
+                    Subdir::Stray(_) => {}
                 }
             }
         }
@@ -337,7 +337,7 @@ impl LogDirs {
         }
         if let Some(Lost { from, up_to }) = recovery.lost {
             tracing::error!(
-                %partition, folder = %path.display(), from = from.get(), up_to = up_to.get(), end = log.end_offset().get(),
+                %partition, directory = %path.display(), from = from.get(), up_to = up_to.get(), end = log.end_offset().get(),
                 "records that were on disk are missing: files were truncated, removed or damaged. Unless another replica has them, the partition serves the remaining records. To recover the others, stop the broker and restore the directory before more is written"
             );
         }

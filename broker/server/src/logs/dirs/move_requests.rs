@@ -28,7 +28,7 @@ impl Partitions {
         path: &Path,
         unique: Uuid,
     ) -> Result<(), ErrorCode> {
-        let folders = Move::new(id, unique).ok_or(ErrorCode::InvalidTopicException)?;
+        let dir_move = Move::new(id, unique).ok_or(ErrorCode::InvalidTopicException)?;
         let target = self.dirs.iter().find(|dir| dir.path() == path).map(|dir| dir.id);
         let target = target.ok_or(ErrorCode::LogDirNotFound)?;
         if self.dirs[target].has_failed() {
@@ -62,12 +62,12 @@ impl Partitions {
         let size = hosted.lock()?.log().size_bytes();
         let log_dir = path.display();
         let checked = self.check_move(&hosted, size, target);
-        if let Err(error) = checked.and_then(|()| folders.begin(&self.dirs[target].store)) {
+        if let Err(error) = checked.and_then(|()| dir_move.begin(&self.dirs[target].store)) {
             warn!(partition = %id, %log_dir, %error, "cannot move a replica to another log dir");
             return Err(ErrorCode::KafkaStorageError);
         }
         info!(partition = %id, %log_dir, size, "moving a replica to another log dir");
-        self.moves.add(hosted, target, folders);
+        self.moves.add(hosted, target, dir_move);
         Ok(())
     }
 
@@ -96,19 +96,19 @@ impl Partitions {
 
     /// Queues a move that was left unfinished before the restart. If the original is missing or
     /// cannot be opened, sets the copy aside: it may hold the only remaining records.
-    pub(crate) fn resume_move(&self, folders: Move, target: LogDirId) -> io::Result<()> {
-        let id = folders.partition();
+    pub(crate) fn resume_move(&self, dir_move: Move, target: LogDirId) -> io::Result<()> {
+        let id = dir_move.partition();
         let dir = &self.dirs[target].store;
         match self.hosted(id) {
             Some(hosted)
                 if hosted.log_dir() != target && !self.moves.pending.lock().contains_key(id) =>
             {
-                self.moves.add(hosted, target, folders);
+                self.moves.add(hosted, target, dir_move);
             }
-            Some(_) => dir.remove(&folders.abandon(dir, RetireReason::Delete)?)?,
+            Some(_) => dir.remove(&dir_move.abandon(dir, RetireReason::Delete)?)?,
             None => {
-                let folder = folders.abandon(dir, RetireReason::Stray)?.name();
-                warn!(partition = %id, folder, "set aside the unfinished copy of a partition whose original is missing or cannot be opened");
+                let directory = dir_move.abandon(dir, RetireReason::Stray)?.name();
+                warn!(partition = %id, directory, "set aside the unfinished copy of a partition whose original is missing or cannot be opened");
             }
         }
         Ok(())
@@ -124,8 +124,8 @@ impl Partitions {
         }
         self.moves.pending.lock().shift_remove(id);
         drop(change_guard);
-        let retired = pending.folders.abandon(dir, RetireReason::Delete);
-        if let Err(error) = retired.and_then(|folder| dir.remove(&folder)) {
+        let retired = pending.dir_move.abandon(dir, RetireReason::Delete);
+        if let Err(error) = retired.and_then(|subdir| dir.remove(&subdir)) {
             warn!(partition = %id, log_dir = %dir.path().display(), %error, "cannot remove the copy of a cancelled move");
         }
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use storage::dir::Folder;
+use storage::dir::Subdir;
 use storage::log::{CopyStep, LogCopy, RelocateError};
 use tokio::time::sleep;
 use tracing::{error, info, warn};
@@ -132,9 +132,9 @@ struct Job {
 
 impl Job {
     fn begin(partitions: &Arc<Partitions>, pending: Arc<PendingMove>) -> io::Result<Self> {
-        let PendingMove { hosted, target, folders, .. } = &*pending;
+        let PendingMove { hosted, target, dir_move, .. } = &*pending;
         let dir = &partitions.dirs[*target].store;
-        let copy = LogCopy::begin(dir.disk().clone(), folders.path(dir))?;
+        let copy = LogCopy::begin(dir.disk().clone(), dir_move.path(dir))?;
         // Earlier moves may have used up the space since this one was requested.
         let size = lock(partitions, &pending)?.log().size_bytes();
         partitions.check_move(hosted, size, *target)?;
@@ -173,7 +173,7 @@ impl Job {
 
     /// Switches the replica to the copy, and returns the directory of the original. Returns `None`
     /// if it did not switch. Syncs must be paused.
-    fn switch(&mut self) -> io::Result<Option<Folder>> {
+    fn switch(&mut self) -> io::Result<Option<Subdir>> {
         let partitions = Arc::clone(&self.partitions);
         let pending = Arc::clone(&self.pending);
         let id = &pending.hosted.id;
@@ -207,7 +207,7 @@ impl Job {
         &mut self,
         guard: &MoveGuard<'_>,
         [source, target]: [&CheckpointGuard<'_>; 2],
-    ) -> io::Result<Option<Folder>> {
+    ) -> io::Result<Option<Subdir>> {
         let partitions = Arc::clone(&self.partitions);
         let pending = Arc::clone(&self.pending);
         let id = &pending.hosted.id;
@@ -243,15 +243,15 @@ impl Job {
         }
     }
 
-    fn relocate(&mut self, partition: &mut Partition) -> Result<Option<Folder>, RelocateError> {
-        let PendingMove { hosted, target, folders, .. } = &*self.pending;
+    fn relocate(&mut self, partition: &mut Partition) -> Result<Option<Subdir>, RelocateError> {
+        let PendingMove { hosted, target, dir_move, .. } = &*self.pending;
         let partitions = &self.partitions;
         let [from, to] = [self.source, *target].map(|dir| &partitions.dirs[dir].store);
         let mut original = None;
         let rename = || {
-            original = Some(folders.commit(from)?);
+            original = Some(dir_move.commit(from)?);
             hosted.set_log_dir(*target);
-            folders.finish(to).map_err(RelocateError::Rename)
+            dir_move.finish(to).map_err(RelocateError::Rename)
         };
         let path = to.partition_path(&hosted.id);
         let relocated = partition.log_mut().relocate(&mut self.copy, &path, rename);
@@ -273,7 +273,7 @@ impl Job {
     }
 
     /// Removes the original after a switch.
-    fn remove_original(&self, original: &Folder) {
+    fn remove_original(&self, original: &Subdir) {
         assert_eq!(
             self.pending.hosted.log_dir(),
             self.pending.target,

@@ -35,7 +35,7 @@ pub(crate) struct PendingMove {
     pub(crate) hosted: Arc<HostedPartition>,
     /// The target log dir.
     pub(crate) target: LogDirId,
-    pub(crate) folders: Move,
+    pub(crate) dir_move: Move,
     pub(crate) progress: Mutex<Progress>,
 }
 
@@ -101,11 +101,13 @@ impl Moves {
         self.preferences.lock().remove(id)
     }
 
-    pub(super) fn add(&self, hosted: Arc<HostedPartition>, target: LogDirId, folders: Move) {
+    pub(super) fn add(&self, hosted: Arc<HostedPartition>, target: LogDirId, dir_move: Move) {
         assert_ne!(hosted.log_dir(), target, "a replica moves to another log dir");
         let id = hosted.id.clone();
         let progress = Mutex::default();
-        self.pending.lock().insert(id, Arc::new(PendingMove { hosted, target, folders, progress }));
+        self.pending
+            .lock()
+            .insert(id, Arc::new(PendingMove { hosted, target, dir_move, progress }));
         self.added.notify_one();
     }
 }

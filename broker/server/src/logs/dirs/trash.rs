@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use engine::metadata::Trash;
 use protocol::ids::{TimestampMs, TopicPartition};
 use storage::checkpoint::partition_metadata;
-use storage::dir::{Folder, TrashedLog};
+use storage::dir::{Subdir, TrashedLog};
 use storage::log::{Log, LogConfig, OpenContext, OpenError};
 
 use super::LogDirId;
@@ -125,17 +125,17 @@ impl LogDirs {
     /// erased. Blocks.
     pub(crate) fn erase_strays(&self, log_dir: LogDirId, trash: &Trash) -> io::Result<()> {
         let dir = &self[log_dir].store;
-        for folder in &dir.folders()? {
-            if !matches!(folder, Folder::Stray(_)) {
+        for subdir in &dir.subdirs()? {
+            if !matches!(subdir, Subdir::Stray(_)) {
                 continue;
             }
             // A directory without a readable topic id stays, because it may have the last copy of a
             // live topic.
-            let path = dir.path().join(folder.name());
+            let path = dir.path().join(subdir.name());
             if let Ok(Some(topic_id)) = partition_metadata::read(dir.disk(), &path)
                 && trash.is_purged(topic_id)
             {
-                dir.remove(folder)?;
+                dir.remove(subdir)?;
             }
         }
         Ok(())

@@ -44,7 +44,8 @@ impl Bucket {
     }
 
     /// Returns whether a backup of this cluster was last seen and read there, so that listings can
-    /// be trusted. Otherwise the URL may be wrong, the folder not mounted, or a permission missing.
+    /// be trusted. Otherwise the URL may be wrong, the directory not mounted, or a permission
+    /// missing.
     pub(crate) fn is_confirmed(&self) -> bool {
         self.is_confirmed.load(Ordering::Relaxed)
     }

@@ -189,7 +189,7 @@ impl Uploader {
         result
     }
 
-    /// Waits until the bucket is confirmed. In a wrong one, or a folder that is not mounted, all
+    /// Waits until the bucket is confirmed. In a wrong one, or a directory that is not mounted, all
     /// remote segments would seem to be missing.
     async fn await_confirmed_bucket(&self) {
         while !self.remote.bucket.is_confirmed() {

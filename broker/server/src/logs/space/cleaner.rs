@@ -540,7 +540,7 @@ mod tests {
     use crate::logs::hosted::tests::host;
 
     /// A partition whose log, in this directory, has a few full segments.
-    fn written(folder: &std::path::Path) -> Arc<HostedPartition> {
+    fn written(partition_dir: &std::path::Path) -> Arc<HostedPartition> {
         let topic = TopicName::new("settings").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
         let opening = OpenContext {
@@ -552,7 +552,7 @@ mod tests {
         };
         let files = OpenFiles::new(AnyDisk::OS, Budget::default());
         let config = LogConfig { segment_bytes: 1000, compact: true, ..LogConfig::default() };
-        let (log, _) = Log::open(&files, folder, config, opening).expect("a new log");
+        let (log, _) = Log::open(&files, partition_dir, config, opening).expect("a new log");
         let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);
         partition.become_leader(
             engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
@@ -573,7 +573,7 @@ mod tests {
     /// Regression: a replica was never compacted again, although a truncation had removed the
     /// batch.
     #[test]
-    fn the_mark_of_an_oversized_batch_lapses_with_a_truncation() {
+    fn the_mark_of_an_oversized_batch_expires_with_a_truncation() {
         let dir = TempDir::new().expect("a directory");
         let hosted = written(&dir.path().join("settings-0"));
         let mut partition = hosted.lock().expect("the lock is not poisoned");
@@ -591,8 +591,8 @@ mod tests {
     #[test]
     fn errors_after_the_topic_was_deleted_do_not_fail_the_log_dir() {
         let dir = TempDir::new().expect("a directory");
-        let folder = dir.path().join("settings-0");
-        let hosted = written(&folder);
+        let partition_dir = dir.path().join("settings-0");
+        let hosted = written(&partition_dir);
         let partition = hosted.lock().expect("the lock is not poisoned");
         let compaction = partition.log().compaction(partition.log().end_offset());
         drop(partition);
@@ -601,9 +601,9 @@ mod tests {
             compaction.dirty_range(Offset::ZERO, TimestampMs(0), &policy).expect("it is there");
 
         hosted.retire();
-        std::fs::rename(&folder, dir.path().join("gone")).expect("it is deleted");
-        std::fs::create_dir(&folder).expect("it is created again");
-        std::fs::File::create(folder.join("00000000000000000000.log")).expect("a new log");
+        std::fs::rename(&partition_dir, dir.path().join("gone")).expect("it is deleted");
+        std::fs::create_dir(&partition_dir).expect("it is created again");
+        std::fs::File::create(partition_dir.join("00000000000000000000.log")).expect("a new log");
         let rules = CompactionLimits {
             delete_retention_ms: 0,
             keeps_expired_from: Offset(i64::MAX),

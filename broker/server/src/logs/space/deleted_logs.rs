@@ -9,7 +9,7 @@ use engine::metadata::Image;
 use engine::metadata::eviction::TrashUsage;
 use engine::partition::budget::Capacity;
 use protocol::ids::TopicId;
-use storage::dir::Folder;
+use storage::dir::Subdir;
 use storage::disk::Disk;
 
 use crate::logs::Partitions;
@@ -83,7 +83,7 @@ impl Partitions {
         let mut logs = BTreeMap::new();
         for hosted in retired.iter().filter(|hosted| hosted.log_dir() == log_dir) {
             let id = hosted.topic_id;
-            let path = store.path().join(Folder::Partition(hosted.id.clone()).name());
+            let path = store.path().join(Subdir::Partition(hosted.id.clone()).name());
             let Ok(files) = store.disk().list(&path) else { continue };
             let infos =
                 files.iter().filter_map(|file| store.disk().info(&path.join(&file.name)).ok());

@@ -51,8 +51,8 @@ impl Partitions {
         }
     }
 
-    /// Returns the inputs of the deletion rule for a partition. `lacks_headroom` is false; only
-    /// [`Self::free_space`] can determine it.
+    /// Returns the inputs of the deletion rule for a partition. `would_reject_writes` is false;
+    /// only [`Self::free_space`] can determine it.
     pub fn retention_context(
         &self,
         hosted: &HostedPartition,
@@ -66,7 +66,7 @@ impl Partitions {
             is_undeleted: history.is_some_and(|history| history.state.is_retention_paused),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
-            lacks_headroom: false,
+            would_reject_writes: false,
         }
     }
 
@@ -232,10 +232,11 @@ impl Partitions {
             // Deleting a local record also deletes all older remote ones. A tiered topic therefore
             // waits for its uploads, which free the same space without a loss.
             let awaits_upload = self.expects_offloads((hosted, &*partition), config);
-            let is_short = partition.record_pressure(replica, config.min_insync_replicas, now);
-            let lacks_headroom = is_short && !awaits_upload;
+            let has_too_few_replicas =
+                partition.record_pressure(replica, config.min_insync_replicas, now);
+            let would_reject_writes = has_too_few_replicas && !awaits_upload;
             let context =
-                RetentionContext { lacks_headroom, ..self.retention_context(hosted, config) };
+                RetentionContext { would_reject_writes, ..self.retention_context(hosted, config) };
 
             let reason = DeletionReason::Pressure(Offset(wanted.start));
             let deleted = self.delete_records((hosted, partition), reason, &context).ok()?;
@@ -300,7 +301,7 @@ impl Partitions {
 }
 
 /// Describes the oldest of these segments. If there are more, it adds a sentinel that is larger
-/// than any excess. The planner stops there, instead of choosing younger records of other
+/// than any excess. The planner stops there, instead of choosing newer records of other
 /// partitions.
 fn oldest_sizes<'a>(mut segments: impl Iterator<Item = &'a SegmentAge>) -> Vec<SegmentSize> {
     let mut sizes = Vec::new();
@@ -313,10 +314,10 @@ fn oldest_sizes<'a>(mut segments: impl Iterator<Item = &'a SegmentAge>) -> Vec<S
     sizes
 }
 
-/// Describes a segment that counts as `bytes`. One of unknown age counts as young as the next one.
+/// Describes a segment that counts as `bytes`. One of unknown age gets the age of the next one.
 pub(crate) fn segment_size(segment: &SegmentAge, bytes: u64) -> SegmentSize {
-    let youngest = segment.youngest.map_or(i64::MAX, |time| time.get());
-    SegmentSize { end: segment.end.get(), bytes: bytes as i64, youngest }
+    let max_timestamp = segment.max_timestamp.map_or(i64::MAX, |time| time.get());
+    SegmentSize { end: segment.end.get(), bytes: bytes as i64, max_timestamp }
 }
 
 #[cfg(test)]
@@ -327,10 +328,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_remote_log_costs_another_partition_no_younger_records() {
+    fn a_long_remote_log_deletes_no_newer_records_of_another_partition() {
         let segment = |end| {
-            let youngest = Some(TimestampMs(end));
-            SegmentAge { end: Offset(end), bytes: 1, live_bytes: 1, youngest }
+            let max_timestamp = Some(TimestampMs(end));
+            SegmentAge { end: Offset(end), bytes: 1, live_bytes: 1, max_timestamp }
         };
         let long = oldest_sizes(Vec::from_iter((1..=3_000).map(segment)).iter());
         let short = oldest_sizes([segment(5_000)].iter());

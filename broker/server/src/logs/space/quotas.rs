@@ -43,7 +43,7 @@ pub(crate) struct StorageUsage {
     usages: BTreeMap<QuotaEntity, QuotaUsage>,
     /// The quotas with deleted topics.
     with_trash: BTreeSet<QuotaEntity>,
-    /// The quotas that had spare space beyond their quotas.
+    /// The entities whose spare space has exceeded their quotas.
     exceeded: BTreeSet<QuotaEntity>,
 }
 

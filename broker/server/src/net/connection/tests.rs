@@ -56,7 +56,7 @@ pub(crate) fn serve_with(
     limits: Limits,
     slots: usize,
 ) -> Served {
-    serve_at_cost_of(memory_pool(), requests, limits, slots)
+    serve_with_pool(memory_pool(), requests, limits, slots)
 }
 
 /// Returns a memory pool with headroom for 512 KiB.
@@ -64,7 +64,7 @@ fn memory_pool() -> MemoryPool {
     MemoryPools::new(1 << 20, Arc::default()).of(&Tenant::Address(Ipv4Addr::LOCALHOST.into()))
 }
 
-fn serve_at_cost_of(
+fn serve_with_pool(
     logins: MemoryPool,
     requests: impl RequestHandler + Send + 'static,
     limits: Limits,
@@ -141,8 +141,8 @@ async fn a_silent_connection_may_stay_unless_slots_run_out() {
     served.send(&["a"]).await;
     served.receives("a").await;
 
-    let crowded = serve(limits, 1, Vec::new());
-    assert!(matches!(crowded.closed.await, Ok(Closed::FirstRequestTimeout)));
+    let contended = serve(limits, 1, Vec::new());
+    assert!(matches!(contended.closed.await, Ok(Closed::FirstRequestTimeout)));
 }
 
 #[tokio::test]
@@ -166,15 +166,15 @@ async fn a_partial_request_may_take_its_time_unless_slots_run_out() {
 #[tokio::test]
 async fn idle_connections_are_closed_with_or_without_earlier_requests() {
     let limits = Limits { idle: SHORT, ..LENIENT };
-    let mut spoke = serve(limits, 100, Vec::new());
-    spoke.send(&["a"]).await;
-    spoke.receives("a").await;
-    assert!(matches!(spoke.closed.await, Ok(Closed::Idle)));
+    let mut was_active = serve(limits, 100, Vec::new());
+    was_active.send(&["a"]).await;
+    was_active.receives("a").await;
+    assert!(matches!(was_active.closed.await, Ok(Closed::Idle)));
     assert!(matches!(serve(limits, 100, Vec::new()).closed.await, Ok(Closed::Idle)));
 }
 
 const STALL: Duration = Duration::from_secs(60);
-const ROOMY: Limits = Limits { request_bytes_max: 1 << 20, request: STALL, ..LENIENT };
+const LARGE_REQUESTS: Limits = Limits { request_bytes_max: 1 << 20, request: STALL, ..LENIENT };
 
 /// Returns a request that exceeds the headroom of [`memory_pool`].
 fn oversized(kind: &str) -> String {
@@ -184,19 +184,19 @@ fn oversized(kind: &str) -> String {
 #[tokio::test(start_paused = true)]
 async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_headroom() {
     let (tell, awaited) = oneshot::channel();
-    let mut served = serve(ROOMY, 100, vec![awaited]);
+    let mut served = serve(LARGE_REQUESTS, 100, vec![awaited]);
     served.send(&[&oversized("w")]).await;
     tokio::time::sleep(STALL * 5).await;
     tell.send(()).expect("the request is waiting");
     served.receives(&oversized("w")).await;
 }
 
-/// A query that had arrived in pieces still counted as half-sent while it waited for an earlier
-/// request.
+/// A query that had arrived in several parts still counted as half-sent while it waited for an
+/// earlier request.
 #[tokio::test(start_paused = true)]
 async fn a_complete_query_may_wait_for_its_permit_while_slots_are_scarce() {
     let (tell, awaited) = oneshot::channel();
-    let mut served = serve(ROOMY, 1, vec![awaited]);
+    let mut served = serve(LARGE_REQUESTS, 1, vec![awaited]);
     served.send(&["w"]).await;
     // The request is the API key of Metadata.
     served.client.write_all(&[0, 0, 0, 2, 0]).await.expect("the broker is reading");
@@ -212,14 +212,15 @@ async fn a_trickle_does_not_keep_the_overcommit_from_others() {
     let memory_pool = memory_pool();
     let (_tell, awaited) = oneshot::channel();
     let mut first =
-        serve_at_cost_of(memory_pool.clone(), Echo { awaited: vec![awaited] }, ROOMY, 100);
+        serve_with_pool(memory_pool.clone(), Echo { awaited: vec![awaited] }, LARGE_REQUESTS, 100);
     first.send(&[&oversized("w")]).await;
     tokio::time::sleep(STALL / 2).await;
     first.send(&["n"]).await;
     tokio::time::sleep(STALL / 4).await;
 
     let started = Instant::now();
-    let mut second = serve_at_cost_of(memory_pool, Echo { awaited: Vec::new() }, ROOMY, 100);
+    let mut second =
+        serve_with_pool(memory_pool, Echo { awaited: Vec::new() }, LARGE_REQUESTS, 100);
     second.send(&[&oversized("a")]).await;
     second.receives(&oversized("a")).await;
     assert!(started.elapsed() < STALL / 2, "the small request has extended the overcommit");
@@ -242,7 +243,7 @@ impl RequestHandler for Parking {
 #[tokio::test(start_paused = true)]
 async fn small_requests_that_park_much_memory_stop_at_the_headroom_of_their_tenant() {
     let memory_pool = memory_pool();
-    let mut served = serve_at_cost_of(memory_pool.clone(), Parking, ROOMY, 100);
+    let mut served = serve_with_pool(memory_pool.clone(), Parking, LARGE_REQUESTS, 100);
     served.send(&["p"; 100]).await;
     tokio::time::sleep(STALL).await;
     let held = memory_pool.held(MemoryCategory::Requests);
@@ -266,7 +267,8 @@ impl RequestHandler for Listing {
 #[tokio::test(start_paused = true)]
 async fn queries_on_many_connections_stop_at_the_headroom_of_their_tenant() {
     let memory_pool = memory_pool();
-    let mut all = [(); 20].map(|()| serve_at_cost_of(memory_pool.clone(), Listing, ROOMY, 100));
+    let mut all =
+        [(); 20].map(|()| serve_with_pool(memory_pool.clone(), Listing, LARGE_REQUESTS, 100));
     for served in &mut all {
         served.send(&["a", "b"]).await;
     }
@@ -283,12 +285,12 @@ async fn an_overcommit_keeps_another_tenant_waiting_for_less_than_a_request_time
     let memory_pools = MemoryPools::new(1 << 20, Arc::default());
     let [eve, ada] = ["eve", "ada"].map(|name| memory_pools.of(&Tenant::Principal(name.into())));
     let (_tell, awaited) = oneshot::channel();
-    let mut first = serve_at_cost_of(eve, Echo { awaited: vec![awaited] }, ROOMY, 100);
+    let mut first = serve_with_pool(eve, Echo { awaited: vec![awaited] }, LARGE_REQUESTS, 100);
     first.send(&[&oversized("w")]).await;
     tokio::time::sleep(SHORT).await;
 
     let started = Instant::now();
-    let mut second = serve_at_cost_of(ada, Echo { awaited: Vec::new() }, ROOMY, 100);
+    let mut second = serve_with_pool(ada, Echo { awaited: Vec::new() }, LARGE_REQUESTS, 100);
     second.send(&[&oversized("a")]).await;
     second.receives(&oversized("a")).await;
     assert!(started.elapsed() < STALL / 4);
@@ -302,8 +304,8 @@ fn addresses(count: u8) -> Vec<MemoryPool> {
         .collect()
 }
 
-fn echo_at_cost_of(memory_pool: &MemoryPool) -> Served {
-    serve_at_cost_of(memory_pool.clone(), Echo { awaited: Vec::new() }, ROOMY, 100)
+fn echo_with_pool(memory_pool: &MemoryPool) -> Served {
+    serve_with_pool(memory_pool.clone(), Echo { awaited: Vec::new() }, LARGE_REQUESTS, 100)
 }
 
 impl Served {
@@ -330,7 +332,7 @@ impl Served {
 #[tokio::test(start_paused = true)]
 async fn slow_senders_that_exceed_the_budget_together_all_finish() {
     for memory_pools in [addresses(30), vec![memory_pool(); 30]] {
-        let all = memory_pools.iter().map(|memory_pool| echo_at_cost_of(memory_pool).send_slowly());
+        let all = memory_pools.iter().map(|memory_pool| echo_with_pool(memory_pool).send_slowly());
         futures::future::join_all(all).await;
     }
 }
@@ -338,7 +340,7 @@ async fn slow_senders_that_exceed_the_budget_together_all_finish() {
 #[tokio::test(start_paused = true)]
 async fn huge_requests_wait_without_headroom_and_let_smaller_ones_pass() {
     let memory_pools = addresses(11);
-    let mut huge: Vec<_> = memory_pools[1..].iter().map(echo_at_cost_of).collect();
+    let mut huge: Vec<_> = memory_pools[1..].iter().map(echo_with_pool).collect();
     for served in &mut huge {
         served.begin(1_000_000, 60_000).await;
     }
@@ -349,16 +351,16 @@ async fn huge_requests_wait_without_headroom_and_let_smaller_ones_pass() {
     );
 
     let started = Instant::now();
-    let mut honest = echo_at_cost_of(&memory_pools[0]);
-    honest.send(&[&"n".repeat(150_000), "a"]).await;
-    honest.receives("a").await;
+    let mut benign = echo_with_pool(&memory_pools[0]);
+    benign.send(&[&"n".repeat(150_000), "a"]).await;
+    benign.receives("a").await;
     assert!(started.elapsed() < CHECK_INTERVAL);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_trickle_after_a_burst_loses_its_headroom_to_another_tenant_within_seconds() {
     let memory_pools = addresses(2);
-    let mut hostile = echo_at_cost_of(&memory_pools[0]);
+    let mut hostile = echo_with_pool(&memory_pools[0]);
     hostile.begin(1_000_000, 900_000).await;
     let Served { mut client, closed, _shutdown } = hostile;
     tokio::spawn(async move {
@@ -368,9 +370,9 @@ async fn a_trickle_after_a_burst_loses_its_headroom_to_another_tenant_within_sec
     });
 
     let started = Instant::now();
-    let mut honest = echo_at_cost_of(&memory_pools[1]);
-    honest.send(&[&oversized("n"), "a"]).await;
-    honest.receives("a").await;
+    let mut benign = echo_with_pool(&memory_pools[1]);
+    benign.send(&[&oversized("n"), "a"]).await;
+    benign.receives("a").await;
     assert!(started.elapsed() < Duration::from_secs(7));
     assert!(matches!(closed.await, Ok(Closed::Stalled)));
 }
@@ -379,9 +381,9 @@ async fn a_trickle_after_a_burst_loses_its_headroom_to_another_tenant_within_sec
 #[tokio::test(start_paused = true)]
 async fn half_sent_requests_and_unread_responses_within_the_allowance_are_reserved() {
     let memory_pool = memory_pool();
-    let mut sender = echo_at_cost_of(&memory_pool);
+    let mut sender = echo_with_pool(&memory_pool);
     sender.begin(64_000, 63_000).await;
-    let mut reader = echo_at_cost_of(&memory_pool);
+    let mut reader = echo_with_pool(&memory_pool);
     // The pipe takes 64 KiB of the responses.
     reader.send(&["a".repeat(10_000).as_str(); 10]).await;
     tokio::time::sleep(CHECK_INTERVAL * 2).await;
@@ -389,7 +391,7 @@ async fn half_sent_requests_and_unread_responses_within_the_allowance_are_reserv
     assert!(memory_pool.held(MemoryCategory::Responses) >= 30_000);
 }
 
-/// The periodic check that an earlier request had planned closed the connection, however young the
+/// The periodic check that an earlier request had planned closed the connection, however recent the
 /// response was.
 #[tokio::test(start_paused = true)]
 async fn a_surplus_response_has_a_whole_second_to_be_sent() {
@@ -397,7 +399,7 @@ async fn a_surplus_response_has_a_whole_second_to_be_sent() {
         let memory_pool = memory_pool();
         let (tell, awaited) = oneshot::channel();
         let echo = Echo { awaited: vec![awaited] };
-        let mut served = serve_at_cost_of(memory_pool.clone(), echo, ROOMY, 100);
+        let mut served = serve_with_pool(memory_pool.clone(), echo, LARGE_REQUESTS, 100);
         served.send(&[&oversized("w")]).await;
         tokio::time::sleep(CHECK_INTERVAL * 3 / 4).await;
         let _others = memory_pool.reserve(MemoryCategory::Responses, 600_000);

@@ -152,12 +152,12 @@ fn two_tenants_cannot_keep_the_overcommit_from_a_larger_holder() {
         tasks.each_mut().map(|task| task.grows_to(2000)),
         [true, false, false, false, false]
     );
-    let [first, second, _third, _fourth, mut honest] = tasks;
+    let [first, second, _third, _fourth, mut benign] = tasks;
     assert!(first.0.blocks_other_tenants());
     drop(first);
     assert!(second.is_woken());
     drop(second);
-    assert!(honest.grows_to(2000));
+    assert!(benign.grows_to(2000));
 }
 
 #[test]

@@ -37,7 +37,7 @@ pub(super) struct Mismatches {
     /// log.
     timestamps: ByFile<Pairs>,
     /// Out-of-order timestamps in a time index, each with its predecessor.
-    disorder: ByFile<Pairs>,
+    out_of_order: ByFile<Pairs>,
     /// Offsets in a time index that are missing from the log, each with the offset that was found
     /// instead.
     missing: ByFile<Pairs>,
@@ -54,8 +54,8 @@ impl Mismatches {
         self.timestamps.of(file).push((indexed, found));
     }
 
-    pub(super) fn disorder(&mut self, file: &str, indexed: i64, before: i64) {
-        self.disorder.of(file).push((indexed, before));
+    pub(super) fn out_of_order(&mut self, file: &str, indexed: i64, before: i64) {
+        self.out_of_order.of(file).push((indexed, before));
     }
 
     pub(super) fn missing(&mut self, file: &str, indexed: i64, found: i64) {
@@ -82,7 +82,7 @@ impl Mismatches {
         );
         print_section(
             output,
-            self.disorder.0,
+            self.out_of_order.0,
             "Found out of order timestamp in :",
             |indexed, before| {
                 format!("  Index timestamp: {indexed}, Previously indexed timestamp: {before}")

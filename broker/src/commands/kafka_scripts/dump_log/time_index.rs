@@ -88,7 +88,7 @@ fn compare(
         mismatches.timestamp(&file, timestamp, max_timestamp);
     }
     if before >= timestamp {
-        mismatches.disorder(&file, timestamp, before);
+        mismatches.out_of_order(&file, timestamp, before);
     }
     Ok(())
 }

@@ -31,7 +31,7 @@ impl FetchContext {
         let Some(permit) = self.memory_pool.acquire_oversize_permit(bytes).await else {
             return attempt;
         };
-        let mut repeated = self.attempt_within(attempt.affordable_bytes);
+        let mut repeated = self.attempt_within(attempt.response_bytes_max);
         // Another partition may come first now, with an even larger batch.
         if repeated.charged_bytes() > permit.bytes() {
             repeated.release_records();
@@ -51,18 +51,18 @@ impl FetchContext {
         let metrics = &self.broker.node.metrics;
         records.memory =
             Some(self.memory_pool.reserve(MemoryCategory::Responses, plan.bytes_len()));
-        let Some(pieces) = plan.try_resident() else {
+        let Some(chunks) = plan.try_resident() else {
             metrics.totals.cold_reads.increment();
             records.cold = Some(Box::new(plan));
             return Ok(());
         };
         metrics.totals.resident_reads.increment();
-        if pieces.is_empty() {
+        if chunks.is_empty() {
             // The search holds all segments, which would keep deleted files on the disk while the
             // fetch waits.
             records.aborted_search = None;
         }
-        self.accept(records, joined(pieces))
+        self.accept(records, joined(chunks))
     }
 
     /// Uses the blocking pool to read the records that are not in the page cache. A failed read
@@ -133,7 +133,7 @@ impl Attempt {
 
     /// Returns whether its first batch exceeds the headroom of its tenant.
     pub(super) fn needs_oversize_permit(&self) -> bool {
-        self.charged_bytes() > self.affordable_bytes
+        self.charged_bytes() > self.response_bytes_max
     }
 
     /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns

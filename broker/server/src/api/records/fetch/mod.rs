@@ -44,7 +44,7 @@ use self::response::Responder;
 use self::results::{PartitionResult, Records};
 use super::fetch_sessions::{FetchParameters, Key, PassId};
 use super::leader_hints;
-use super::resources::affordable_bytes;
+use super::resources::response_bytes_max;
 use crate::Broker;
 use crate::access::clients::Activity;
 use crate::api::meter::{QuotaMeter, QuotaOwner};
@@ -189,7 +189,7 @@ struct Attempt {
     /// Identifies the pass in the session, if there is one.
     pass: PassId,
     /// The bytes of records for which the tenant had headroom.
-    affordable_bytes: usize,
+    response_bytes_max: usize,
     /// True if there is enough data for a response.
     is_enough: bool,
     /// True if it has no records, but some are on their way from the store.
@@ -256,16 +256,16 @@ impl FetchContext {
     /// Plans a read of every requested partition or, in a session, of those that may have something
     /// to report.
     fn attempt(&mut self) -> Attempt {
-        self.attempt_within(affordable_bytes(&self.memory_pool))
+        self.attempt_within(response_bytes_max(&self.memory_pool))
     }
 
-    fn attempt_within(&mut self, affordable_bytes: usize) -> Attempt {
+    fn attempt_within(&mut self, response_bytes_max: usize) -> Attempt {
         let topics = self.broker.partitions.registry.topics();
         let image = self.broker.image();
         let mut state = AttemptState {
             topics: &topics,
             image: &image,
-            pass: FetchPass::new(self.limits_within(affordable_bytes)),
+            pass: FetchPass::new(self.limits_within(response_bytes_max)),
             results: Vec::new(),
             pauses: BTreeMap::new(),
             has_revoked: false,
@@ -273,14 +273,14 @@ impl FetchContext {
         let pass_id = match self.responder.session().cloned() {
             Some(session) => {
                 let parameters = self.parameters(&image);
-                let has_headroom = state.pass.has_headroom();
+                let has_space = state.pass.has_space();
                 let mut session = session.lock();
                 if session.partitions() > 0 {
                     state.pass.record_skipped_partitions();
                 }
-                session.pass(parameters, has_headroom, |key, wanted, subscription| {
+                session.pass(parameters, has_space, |key, wanted, subscription| {
                     self.read_partition(&mut state, (key.clone(), wanted), Some(subscription));
-                    state.pass.has_headroom()
+                    state.pass.has_space()
                 })
             }
             None => {
@@ -299,7 +299,7 @@ impl FetchContext {
         Attempt {
             results,
             pass: pass_id,
-            affordable_bytes,
+            response_bytes_max,
             needs_store,
             is_enough: (self.wait.is_zero() && !needs_store) || has_revoked || pass.is_enough(),
             resumes_in: pauses.into_values().filter(|pause| !pause.is_zero()).min(),

@@ -2,7 +2,7 @@
 //! consumer to the leader.
 //!
 //! A partition that waits for the store has an empty result, and never holds up the others. Its
-//! records are still wanted, so a session reads it in each pass that has headroom.
+//! records are still wanted, so a session reads it in each pass that has space.
 
 use engine::partition::{FetchPass, Fetched, PartitionRequest, RemotePlan};
 use protocol::ErrorCode;

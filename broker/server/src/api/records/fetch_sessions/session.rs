@@ -3,7 +3,7 @@
 //! | a partition is | if | a fetch reads it |
 //! |---|---|---|
 //! | due | the client has named it, it has changed, or its last result must be repeated | always |
-//! | in the backlog | its records were withheld, or did not fit | while the response has headroom |
+//! | in the backlog | its records were withheld, or did not fit | while the response has space |
 //! | idle | the client knows all about it | not at all, until it puts itself on the [`ReadyList`] |
 //!
 //! Several fetches of a session may be in progress, and any of them may be abandoned. So a
@@ -220,11 +220,11 @@ impl Session {
     }
 
     /// Calls `read` for each partition that a fetch must read, in the session's order. `read` must
-    /// renew the subscription unless it fails, and returns whether the response still has headroom.
+    /// renew the subscription unless it fails, and returns whether the response still has space.
     pub(crate) fn pass(
         &mut self,
         parameters: FetchParameters,
-        mut has_headroom: bool,
+        mut has_space: bool,
         mut read: impl FnMut(&Key, &PartitionRequest, Subscription<'_>) -> bool,
     ) -> PassId {
         let Changes { slots, wakes } = self.ready.take();
@@ -244,12 +244,12 @@ impl Session {
         let mut backlog = rotated(&self.backlog, first);
         loop {
             let next_due = due.peek().map_or(usize::MAX, position);
-            let waiting = backlog.next_if(|slot| has_headroom && position(slot) <= next_due);
+            let waiting = backlog.next_if(|slot| has_space && position(slot) <= next_due);
             let Some(slot) = waiting.or_else(|| due.next()) else { break };
             let (key, entry) = self.partitions.get_index_mut(slot).expect("the slot is in use");
             entry.read_in = self.passes;
             let subscription = Subscription { list: &self.ready, slot, hosted: &mut entry.hosted };
-            has_headroom = read(key, &entry.wanted, subscription);
+            has_space = read(key, &entry.wanted, subscription);
         }
         PassId { number: self.passes, wakes }
     }

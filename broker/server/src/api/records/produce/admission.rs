@@ -98,7 +98,7 @@ impl<'a> Admission<'a> {
     fn check_store_is_writable(&self) -> Result<(), PartitionError> {
         let broker = &self.context.broker;
         if broker.partitions.is_rehearsal() {
-            let message = "this broker takes no records, because remote.store.read.only=true prevents their backup";
+            let message = "this broker accepts no records, because remote.store.read.only=true prevents their backup";
             return Err(PartitionError::with_message(ErrorCode::PolicyViolation, message.into()));
         }
         Ok(())

@@ -193,8 +193,8 @@ mod tests {
         assert!(second.into_batch().is_ok());
     }
 
-    /// Regression: a request could repeat a bomb with an invalid record, and each was decompressed
-    /// on the connection's thread.
+    /// Regression: a request could repeat a decompression bomb with an invalid record, and each was
+    /// decompressed on the connection's thread.
     #[test]
     fn invalid_records_use_up_the_budget() {
         let rules = Rules { compacted: true, ..Rules::at(TimestampMs(0)) };

@@ -20,7 +20,7 @@ use crate::access::permissions::Permissions;
 use crate::api::call::Call;
 use crate::api::convert::duration;
 use crate::api::meter::{QuotaMeter, QuotaOwner};
-use crate::api::records::resources::affordable_bytes;
+use crate::api::records::resources::response_bytes_max;
 use crate::api::share::exchange::Exchange;
 use crate::logs::reads;
 use crate::logs::reads::Chunk;
@@ -82,7 +82,7 @@ pub(super) struct Acquisition {
     memory: Reservation,
     /// The bytes of records for which the tenant had headroom, and the permit for a larger first
     /// batch.
-    affordable_bytes: usize,
+    response_bytes_max: usize,
     oversize: Option<OversizePermit>,
     notifier: Arc<Notifier>,
     /// The records that are on their way from the store. They are acquired only when they have
@@ -93,7 +93,7 @@ pub(super) struct Acquisition {
     /// The number of records that the member has asked for, and the number that it may take
     /// although others wait.
     records_max: i64,
-    quick_records: i64,
+    records_within_timeout: i64,
     /// The records and bytes that still fit into the response.
     demand: AcquireRequest,
     bytes_left: usize,
@@ -119,24 +119,24 @@ impl Acquisition {
         let first = state.fetches % partition_keys.len().max(1);
         partition_keys.rotate_left(first);
         state.fetches += 1;
-        let quick_records =
+        let records_within_timeout =
             if fetches { state.processing_time.record_fetch(Instant::now()) } else { 0 };
         drop(state);
         let memory = call.peer.memory_pool(&broker).reserve(MemoryCategory::Responses, 0);
-        let affordable_bytes = affordable_bytes(memory.memory_pool());
-        let limit = affordable_bytes.min(broker.config().network.fetch_max_bytes);
+        let response_bytes_max = response_bytes_max(memory.memory_pool());
+        let limit = response_bytes_max.min(broker.config().network.fetch_max_bytes);
         let mut this = Self {
             permissions: call.permissions.clone(),
             quota_owner: QuotaOwner::new(call, meter.clone()),
             meter,
             memory,
-            affordable_bytes,
+            response_bytes_max,
             oversize: None,
             notifier: Arc::default(),
             remote_reads: Vec::new(),
             queue_slots: Vec::new(),
             records_max: request.max_records.into(),
-            quick_records,
+            records_within_timeout,
             demand: AcquireRequest {
                 member: Arc::clone(&session.holder),
                 records: 0,
@@ -273,7 +273,7 @@ impl Acquisition {
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting
     /// ones their parts of the backlog.
     fn allowance(&self, queue_slots: &[(PartitionKey, Result<QueueSlot, ErrorCode>)]) -> i64 {
-        if self.records_max <= self.quick_records {
+        if self.records_max <= self.records_within_timeout {
             return self.records_max;
         }
         let mut backlog = 0_u64;
@@ -289,7 +289,7 @@ impl Acquisition {
         match fetches {
             1 => self.records_max,
             _ => (backlog.div_ceil(fetches as u64) as i64)
-                .clamp(self.quick_records, self.records_max),
+                .clamp(self.records_within_timeout, self.records_max),
         }
     }
 
@@ -381,7 +381,7 @@ impl Acquisition {
     /// Returns whether the tenant has headroom for these batches, or a permit.
     fn may_send(&self, chunk: &Chunk) -> bool {
         let permitted = self.oversize.as_ref().map_or(0, OversizePermit::bytes);
-        chunk.bytes.len() <= self.affordable_bytes.max(permitted)
+        chunk.bytes.len() <= self.response_bytes_max.max(permitted)
     }
 
     /// Reads the batches at a read position. Returns `None` if the fetch should wait for more

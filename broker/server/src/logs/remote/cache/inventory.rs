@@ -379,13 +379,13 @@ mod tests {
 
     /// An inventory with a capacity of four items of ten bytes.
     #[derive(Default)]
-    struct Small(Inventory<u32, ()>);
+    struct SmallInventory(Inventory<u32, ()>);
 
     fn tenant(user: &str) -> Tenant {
         Tenant::Principal(user.into())
     }
 
-    impl Small {
+    impl SmallInventory {
         fn request(&mut self, user: &str, priority: Priority, keys: impl IntoIterator<Item = u32>) {
             for key in keys {
                 self.0.request((key, (), 10), &tenant(user), priority, START);
@@ -410,7 +410,7 @@ mod tests {
 
     #[test]
     fn an_item_is_loaded_once_and_stays_until_its_reader_has_come() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("ada", Priority::Awaited, [0, 0, 1, 2, 3, 4, 5]);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
@@ -421,7 +421,7 @@ mod tests {
 
     #[test]
     fn consumed_items_are_evicted_first_and_read_ahead_evicts_no_others() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("ada", Priority::Ahead, 0..6);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
         assert!(cache.load(40, START).is_empty());
@@ -433,7 +433,7 @@ mod tests {
 
     #[test]
     fn consumed_items_leave_half_of_the_cache_free() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         for key in 0..10 {
             cache.request("ada", Priority::Awaited, [key]);
             assert_eq!(cache.load(40, START), [key]);
@@ -444,7 +444,7 @@ mod tests {
 
     #[test]
     fn tenants_alternate_within_their_shares() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("eve", Priority::Awaited, 0..100);
         cache.request("ada", Priority::Awaited, [100]);
         cache.touch("ada", Priority::Awaited, 99);
@@ -455,7 +455,7 @@ mod tests {
 
     #[test]
     fn a_tenant_beyond_its_share_gives_way() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("eve", Priority::Ahead, 0..4);
         cache.load(40, START);
         cache.request("ada", Priority::Ahead, 10..14);
@@ -464,7 +464,7 @@ mod tests {
 
     #[test]
     fn an_item_that_exceeds_the_capacity_is_loaded_alone() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("ada", Priority::Ahead, 0..2);
         cache.load(20, START);
         cache.0.request((9, (), 100), &tenant("bob"), Priority::Awaited, START);
@@ -475,7 +475,7 @@ mod tests {
 
     #[test]
     fn the_queue_is_bounded_and_nothing_outlasts_its_readers() {
-        let mut cache = Small::default();
+        let mut cache = SmallInventory::default();
         cache.request("eve", Priority::Awaited, 0..10_000);
         assert_eq!(cache.0.queued, QUEUED_MAX);
         cache.load(40, START);

@@ -258,7 +258,7 @@ mod tests {
                 first: Offset::ZERO,
                 end: Offset(offsets[offsets.len() - 1] + 1),
                 last_epoch: LeaderEpoch(0),
-                youngest: TimestampMs(0),
+                max_timestamp: TimestampMs(0),
                 bytes: object.len() as u64,
             };
             let name =

@@ -128,11 +128,11 @@ impl StreamActivity {
     /// Returns the window for a read of `wanted` bytes, by a tenant that may hold `share` bytes.
     pub(super) fn window(self, share: usize, wanted: usize) -> Window {
         // A quarter is left for indexes, and for chunks that end with a large batch.
-        let headroom = (share - share / 4) / self.streams;
+        let stream_bytes = (share - share / 4) / self.streams;
         let first = wanted.clamp(FIRST_BYTES_MIN, FIRST_BYTES_MAX);
-        let chunk = self.sequential_bytes.saturating_mul(2).max(first).min(headroom / 3);
+        let chunk = self.sequential_bytes.saturating_mul(2).max(first).min(stream_bytes / 3);
         let chunk = chunk.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
-        let ahead = self.sequential_bytes.saturating_mul(4).min(headroom.saturating_sub(chunk));
+        let ahead = self.sequential_bytes.saturating_mul(4).min(stream_bytes.saturating_sub(chunk));
         Window { chunk_bytes: chunk as u64, ahead_bytes: ahead as u64 }
     }
 }
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn sequential_readers_of_one_partition_each_earn_eight_full_chunks() {
+    fn sequential_readers_of_one_partition_each_read_ahead_eight_full_chunks() {
         let mut streams = Streams::default();
         let mut step =
             |at: i64| [0, 9_000].map(|from| read(&mut streams, "ada", 0, from + 10 * at));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn jumps_and_repeated_reads_earn_nothing() {
+    fn jumps_and_repeated_reads_do_not_grow_the_window() {
         let mut streams = Streams::default();
         for at in 0..100 {
             assert_eq!(read(&mut streams, "eve", 0, 100 * at).ahead_bytes, 0);

@@ -171,7 +171,7 @@ fn plan(uploader: &Uploader, hosted: &HostedPartition) -> Option<(LeaderEpoch, R
     let mut damaged = image.remote().damage().in_log(hosted.key(), log);
     if log.is_compacted {
         damaged.next()?;
-        // The cleaner may have rewritten these offsets, so the log is uploaded anew as a whole.
+        // The cleaner may have rewritten these offsets, so the log is uploaded again as a whole.
         partition.replace_remote_segments();
         hosted.force_dirty_for(MaintenanceTask::Upload);
         return None;
@@ -247,7 +247,7 @@ async fn upload_again(
     let mut records = transfer::read(partitions, hosted, first..end_max, false, bytes_max).await;
     // The timestamp is part of the name, which must stay the same even for records without
     // timestamps.
-    records.youngest = old.map(|remote_segment| remote_segment.youngest);
+    records.max_timestamp = old.map(|remote_segment| remote_segment.max_timestamp);
     let choose_epoch_range = move |partition: &mut Partition, end: Offset| {
         // After a truncation, these offsets may have other records than the store had.
         let is_unchanged = partition.log().truncations() == truncations;

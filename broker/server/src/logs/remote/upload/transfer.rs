@@ -45,7 +45,7 @@ pub(super) struct Records {
     /// The end of the last batch, or of a gap that follows it.
     end: Option<Offset>,
     /// The timestamp in the name of the remote segment that a repair replaces.
-    pub(super) youngest: Option<TimestampMs>,
+    pub(super) max_timestamp: Option<TimestampMs>,
 }
 
 /// Runs until it is aborted.
@@ -249,8 +249,8 @@ pub(super) fn build_object(
         records.chunks.iter().map(|chunk| chunk.len() as u64).sum::<u64>(),
         "the name must give the position of the index"
     );
-    let max_timestamp = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
-    let youngest = match (records.youngest, max_timestamp) {
+    let batches_max = records.batches.iter().map(|batch| batch.header().max_timestamp).max();
+    let max_timestamp = match (records.max_timestamp, batches_max) {
         (Some(timestamp), _) => timestamp,
         (None, Some(timestamp)) if timestamp.get() >= 0 => timestamp,
         // Retention needs an age, even for records without timestamps.
@@ -268,7 +268,7 @@ pub(super) fn build_object(
         return None;
     };
     let remote_segment =
-        RemoteSegment { epoch_range, first, end, last_epoch, youngest, bytes: records.bytes };
+        RemoteSegment { epoch_range, first, end, last_epoch, max_timestamp, bytes: records.bytes };
     let name = RemoteSegmentName { partition: hosted.key(), remote_segment };
     let mut parts = records.chunks;
     parts.push(RemoteSegmentIndex::build(&name, &records.batches, aborted).encode());

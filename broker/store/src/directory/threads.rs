@@ -38,7 +38,7 @@ impl Threads {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(interrupted)) => Err(Failure::unavailable(interrupted.to_string())),
             Err(_) => Err(Failure::unavailable(format!(
-                "there is no response after {} s; check the folder's mount",
+                "there is no response after {} s; check the directory's mount",
                 self.timeout.as_secs()
             ))),
         }

@@ -1,4 +1,4 @@
-//! A store in a folder, which all brokers share, for example with NFS.
+//! A store in a directory, which all brokers share, for example with NFS.
 
 mod threads;
 mod tree;
@@ -34,7 +34,7 @@ const BACKUPS_PREFIX: &str = "backups/";
 
 /// A store that keeps each object in the file that its key names.
 #[derive(Debug)]
-pub(crate) struct Folder {
+pub(crate) struct DirectoryStore {
     tree: Arc<Tree>,
     threads: Threads,
     /// True if the last listing of the backups had any. The next backup is then not meant to be the
@@ -42,8 +42,8 @@ pub(crate) struct Folder {
     had_backups: AtomicBool,
 }
 
-impl Folder {
-    /// Creates the store. The first backup creates the folder, if it does not exist.
+impl DirectoryStore {
+    /// Creates the store. The first backup creates the directory, if it does not exist.
     pub(crate) fn new(root: PathBuf, is_read_only: bool) -> Self {
         let tree = Arc::new(Tree::new(root, is_read_only));
         Self {
@@ -68,7 +68,7 @@ impl Folder {
     }
 }
 
-impl Store for Folder {
+impl Store for DirectoryStore {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
         let had_backups = self.had_backups.load(Ordering::Relaxed);
         self.attempt(Operation::Put, key, move |tree, key| {
@@ -78,7 +78,7 @@ impl Store for Folder {
             }
             check_mounted(tree, key)?;
             tree.write(key, &parts)?;
-            // The folder may have been unmounted in between.
+            // The directory may have been unmounted in between.
             check_mounted(tree, key)
         })
     }
@@ -108,7 +108,7 @@ impl Store for Folder {
         };
         let listed = self.attempt(Operation::List, prefix, move |tree, prefix| {
             let objects = tree.list(prefix, after.as_deref(), PAGE_OBJECTS)?;
-            // A folder that has objects is mounted. A new cluster must see them, even without a
+            // A directory that has objects is mounted. A new cluster must see them, even without a
             // backup.
             if objects.is_empty() {
                 check_mounted(tree, prefix)?;
@@ -131,15 +131,15 @@ impl Store for Folder {
     }
 }
 
-impl fmt::Display for Folder {
+impl fmt::Display for DirectoryStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "file://{}", self.tree.root().to_string_lossy().trim_end_matches('/'))
     }
 }
 
-/// Refuses all keys except those of backups, unless the folder already has a backup.
+/// Refuses all keys except those of backups, unless the directory already has a backup.
 ///
-/// A folder that is not mounted looks empty. It must not accept records, which the mount would
+/// A directory that is not mounted looks empty. It must not accept records, which the mount would
 /// hide, nor report any as missing.
 fn check_mounted(tree: &Tree, key: &str) -> Result<(), Failure> {
     if key.starts_with(BACKUPS_PREFIX) { Ok(()) } else { require_backup(tree) }
@@ -150,7 +150,7 @@ fn require_backup(tree: &Tree) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::refused(
-        "the folder has no backup; check that it is mounted, that all brokers share it, and that \
+        "the directory has no backup; check that it is mounted, that all brokers share it, and that \
          remote.store.url names it",
     ))
 }
@@ -158,15 +158,15 @@ fn require_backup(tree: &Tree) -> Result<(), Failure> {
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-                Self::refused(format!("{error}; let the broker's user read and write the folder"))
-            }
+            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => Self::refused(format!(
+                "{error}; let the broker's user read and write the directory"
+            )),
             ErrorKind::NotADirectory => Self::refused(format!("{error}; check remote.store.url")),
             ErrorKind::InvalidInput => Self::refused(error.to_string()),
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-                Self::unavailable(format!("{error}; give the folder more space"))
+                Self::unavailable(format!("{error}; give the directory more space"))
             }
-            _ => Self::unavailable(format!("{error}; check the folder's mount")),
+            _ => Self::unavailable(format!("{error}; check the directory's mount")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of three controllers that found a cluster with adopted metadata, on one thread and in
+//! Tests of three controllers that create a cluster with adopted metadata, on one thread and in
 //! virtual time.
 
 use std::collections::BTreeMap;
@@ -18,11 +18,11 @@ use super::*;
 
 /// The controller with the longest copy of Kafka's log. It has neither the lowest nor the highest
 /// id.
-const FOUNDER: i32 = 2;
+const CREATOR: i32 = 2;
 
 /// Returns a controller's copy of Kafka's metadata. The image shows where the copy ends.
 fn adopted(id: i32) -> Adopted {
-    let offset = if id == FOUNDER { 100 } else { 90 + i64::from(id) };
+    let offset = if id == CREATOR { 100 } else { 90 + i64::from(id) };
     let image = Image::default().apply(&[
         ClusterRecord { cluster_id: "kafkas".into() }.into(),
         ProducerIdsRecord { next: ProducerId(offset) }.into(),
@@ -35,7 +35,7 @@ fn adopted(id: i32) -> Adopted {
 /// cannot be opened.
 async fn start(quorum: &mut Quorum, id: i32) -> Option<JoinHandle<Result<(), StartError>>> {
     let options = RaftOptions {
-        founders: BTreeMap::new(),
+        initial_voters: BTreeMap::new(),
         adopted: Some(Arc::new(adopted(id))),
         endpoints: endpoints(id),
         controllers: MEMBERS.iter().map(|id| endpoints(*id).into()).collect(),
@@ -51,9 +51,9 @@ async fn start(quorum: &mut Quorum, id: i32) -> Option<JoinHandle<Result<(), Sta
     }))
 }
 
-/// Founds a cluster, and cuts the victim's power after this many changes to its disk. Returns false
-/// if it made fewer changes.
-async fn found_with_a_power_cut(victim: i32, cut: u64) -> bool {
+/// Creates a cluster, and cuts the victim's power after this many changes to its disk. Returns
+/// false if it made fewer changes.
+async fn create_with_a_power_cut(victim: i32, cut: u64) -> bool {
     let mut quorum = Quorum::new(cut);
     quorum.disks = MEMBERS.map(|id| (id, MemDisk::new())).into();
     quorum.disks.values().for_each(make_log_dir);
@@ -79,7 +79,7 @@ async fn found_with_a_power_cut(victim: i32, cut: u64) -> bool {
         assert!(matches!(joined, Ok(Ok(Ok(())))), "{case}: {joined:?}");
     }
     for host in quorum.hosts() {
-        assert_eq!(*host.image(), adopted(FOUNDER).image, "{case}");
+        assert_eq!(*host.image(), adopted(CREATOR).image, "{case}");
     }
     for id in MEMBERS {
         quorum.kill(id).await;
@@ -88,11 +88,11 @@ async fn found_with_a_power_cut(victim: i32, cut: u64) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-#[ignore = "slow: founds a cluster for every change to a disk"]
-async fn the_longest_copy_founds_the_cluster_despite_a_power_cut_at_any_step() {
-    for victim in [FOUNDER, 3] {
+#[ignore = "slow: creates a cluster for every change to a disk"]
+async fn the_longest_copy_creates_the_cluster_despite_a_power_cut_at_any_step() {
+    for victim in [CREATOR, 3] {
         let mut cut = 0;
-        while LocalSet::new().run_until(found_with_a_power_cut(victim, cut)).await {
+        while LocalSet::new().run_until(create_with_a_power_cut(victim, cut)).await {
             cut += 1;
         }
         assert!(cut > 10, "node {victim} has made only {cut} changes");

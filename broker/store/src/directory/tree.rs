@@ -1,4 +1,4 @@
-//! The files and directories of a folder. All of this blocks.
+//! The files and subdirectories of the store. All of this blocks.
 //!
 //! Several brokers change the tree at once, without locks. That works because a directory can be
 //! removed only while it is empty, and a write keeps a file in its directory from start to end.

@@ -18,7 +18,7 @@ const CLUSTER_METADATA: &str = "__cluster_metadata";
 
 /// The kinds of subdirectories in a log dir.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Folder {
+pub enum Subdir {
     /// `<topic>-<partition>`: a partition's log.
     Partition(TopicPartition),
     /// `<topic>-<partition>.<32 digits>-delete`: it was deleted, or has moved to another log dir.
@@ -34,7 +34,7 @@ pub enum Folder {
     Trash(String),
 }
 
-impl Folder {
+impl Subdir {
     /// Parses a directory's name. Returns `None` for a directory of another kind.
     pub fn parse(name: &str) -> Option<Self> {
         let retired = |stem: &str| {
@@ -73,7 +73,7 @@ impl Folder {
         (name.len() <= NAME_LENGTH_MAX).then_some(Self::Future(name))
     }
 
-    /// Returns the partition and the ID that were passed to [`Folder::future`], or `None` for any
+    /// Returns the partition and the ID that were passed to [`Subdir::future`], or `None` for any
     /// other kind of directory.
     pub(super) fn as_future(&self) -> Option<(TopicPartition, Uuid)> {
         let Self::Future(name) = self else { return None };
@@ -124,22 +124,22 @@ mod tests {
     fn folder_names_are_recognised_and_round_trip() {
         let topic = "apache-logs.x";
         assert_eq!(
-            Folder::parse("apache-logs.x-12"),
-            Some(Folder::Partition(partition("apache-logs.x-12")))
+            Subdir::parse("apache-logs.x-12"),
+            Some(Subdir::Partition(partition("apache-logs.x-12")))
         );
         assert_eq!(partition("apache-logs.x-12").topic.as_str(), topic);
         for folder in [
-            Folder::Partition(partition("__consumer_offsets-49")),
-            Folder::deleting(&partition("a-0"), Uuid::from_u128(7)),
-            Folder::stray(&partition("a-0"), Uuid::from_u128(7)),
+            Subdir::Partition(partition("__consumer_offsets-49")),
+            Subdir::deleting(&partition("a-0"), Uuid::from_u128(7)),
+            Subdir::stray(&partition("a-0"), Uuid::from_u128(7)),
         ] {
-            assert_eq!(Folder::parse(&folder.name()), Some(folder));
+            assert_eq!(Subdir::parse(&folder.name()), Some(folder));
         }
         assert_eq!(
-            Folder::deleting(&partition("a-0"), Uuid::from_u128(7)).name(),
+            Subdir::deleting(&partition("a-0"), Uuid::from_u128(7)).name(),
             "a-0.00000000000000000000000000000007-delete"
         );
-        assert!(matches!(Folder::parse("a-0.0123-future"), Some(Folder::Future(_))));
+        assert!(matches!(Subdir::parse("a-0.0123-future"), Some(Subdir::Future(_))));
     }
 
     #[test]
@@ -157,23 +157,23 @@ mod tests {
             "__cluster_metadata-0",
             "raft",
         ] {
-            assert_eq!(Folder::parse(name), None, "{name}");
+            assert_eq!(Subdir::parse(name), None, "{name}");
         }
     }
 
     #[test]
     fn a_topic_may_be_named_like_a_retired_folder() {
         assert_eq!(
-            Folder::parse("a-0.x-delete-3"),
-            Some(Folder::Partition(partition("a-0.x-delete-3")))
+            Subdir::parse("a-0.x-delete-3"),
+            Some(Subdir::Partition(partition("a-0.x-delete-3")))
         );
     }
 
     #[test]
     fn the_longest_topic_can_still_be_deleted() {
         let name = format!("{}-2147483647", "x".repeat(TopicName::LENGTH_MAX));
-        let deleting = Folder::deleting(&partition(&name), Uuid::from_u128(u128::MAX)).name();
+        let deleting = Subdir::deleting(&partition(&name), Uuid::from_u128(u128::MAX)).name();
         assert_eq!(deleting.len(), NAME_LENGTH_MAX);
-        assert!(matches!(Folder::parse(&deleting), Some(Folder::Deleting(_))));
+        assert!(matches!(Subdir::parse(&deleting), Some(Subdir::Deleting(_))));
     }
 }
