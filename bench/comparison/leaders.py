@@ -8,7 +8,7 @@ from typing import NamedTuple
 from . import wire
 
 ELECT_LEADERS, DESCRIBE_QUORUM = 43, 55
-PATIENCE_SECONDS = 900
+TIMEOUT_SECONDS = 900
 # The number of topics in one request.
 CHUNK = 500
 
@@ -42,14 +42,14 @@ def describe(connection, topics):
 
 
 def partitions(node, topics):
-    with wire.connect(node.port, PATIENCE_SECONDS) as connection:
+    with wire.connect(node.port, TIMEOUT_SECONDS) as connection:
         return [one for chunk in chunks(topics) for one in describe(connection, chunk)]
 
 
 def await_all(node, topics, what, is_met):
     """Waits until `is_met` has held for each partition. Polls one topic at a time, so that the wait costs the broker little."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    with wire.connect(node.port, PATIENCE_SECONDS) as connection:
+    end = time.monotonic() + TIMEOUT_SECONDS
+    with wire.connect(node.port, TIMEOUT_SECONDS) as connection:
         unmet = lambda names: list(dict.fromkeys(one.topic for one in describe(connection, names) if not is_met(one)))
         for chunk in chunks(topics):
             while chunk := unmet(chunk):
@@ -74,7 +74,7 @@ def active_controller(node):
 
 def elect_preferred(node):
     """Asks for the preferred leaders of all partitions (ElectLeaders v0)."""
-    with wire.connect(node.port, PATIENCE_SECONDS) as connection:
+    with wire.connect(node.port, TIMEOUT_SECONDS) as connection:
         wire.ask(connection, ELECT_LEADERS, 0, struct.pack(">ii", -1, 60_000))
 
 

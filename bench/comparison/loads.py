@@ -7,7 +7,7 @@ import re
 import tempfile
 import time
 
-from .machine import level_ground
+from .machine import reset_machine
 from .options import fixed
 from .programs import rdkafka_performance, run, sapwood
 from .warm_up import warm_up
@@ -32,7 +32,7 @@ def new_name():
     return f"bench-{next(_numbers)}"
 
 
-def new_topic(broker, settings, prepare=level_ground):
+def new_topic(broker, settings, prepare=reset_machine):
     """Prepares the machine for a measurement, creates a topic with one partition, and returns its name."""
     prepare()
     name = new_name()

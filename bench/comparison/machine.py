@@ -12,12 +12,12 @@ import time
 from .options import given
 from .programs import TARGET, background
 
-# The memory that `level_ground` touches: more than any of W1 to W6 writes between two calls.
+# The memory that `reset_machine` touches: more than any of W1 to W6 writes between two calls.
 TOUCHED = 3 << 30
 IDLE_SECONDS, STALL_SECONDS = 8, 0.02
 
 
-def level_ground():
+def reset_machine():
     """Puts disk and memory into the same state before each measurement.
 
     Otherwise, a measurement would pay for the dirty pages of the previous one. Also, the host of a virtual machine provides memory
@@ -32,9 +32,9 @@ def level_ground():
 
 
 def await_idle_disk():
-    """Waits until no sync has been slow for a while. Use this instead of `level_ground` before measuring the latency of syncs.
+    """Waits until no sync has been slow for a while. Use this instead of `reset_machine` before measuring the latency of syncs.
 
-    The host of a virtual machine takes freed memory back, and may stall the disk meanwhile. For 20 seconds after `level_ground`, a bare
+    The host of a virtual machine takes freed memory back, and may stall the disk meanwhile. For 20 seconds after `reset_machine`, a bare
     loop of writes and syncs had stalls of up to 235 ms, and none before it.
     """
     if given.brief:
@@ -56,7 +56,7 @@ def drop_page_cache():
         return
     os.sync()  # Dirty pages cannot be dropped.
     pathlib.Path("/proc/sys/vm/drop_caches").write_text("3")
-    level_ground()
+    reset_machine()
 
 
 def keep_awake(cleanup):

@@ -38,14 +38,14 @@ def main():
             machine.keep_awake(cleanup)
         whole_runs = [Trial(name, directory / name, cleanup) for name in given.brokers]
         for number in range(1, given.rounds + 1):
-            play_round(suite, number, whole_runs, results)
+            run_round(suite, number, whole_runs, results)
             # Write after every round, so that an interrupted run keeps its results.
             if given.write:
                 report.write(given.suite, results.text(number))
     print(f"\n{results.text(given.rounds)}")
 
 
-def play_round(suite, number, whole_runs, results):
+def run_round(suite, number, whole_runs, results):
     """Runs each part on each broker in turn."""
     for part in given.only:
         for whole_run in whole_runs:

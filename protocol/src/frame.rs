@@ -246,7 +246,7 @@ mod tests {
     fn a_second_large_frame_reuses_the_memory_of_the_first() {
         let mut decoder = FrameDecoder::new(FrameLimits::default());
         let stream = framed(&[vec![7; 1_000_000]]);
-        let mut receive = |rooms: &mut usize| {
+        let mut receive = |reads: &mut usize| {
             let mut rest = stream.as_slice();
             while !rest.is_empty() {
                 let space = decoder.space();
@@ -254,7 +254,7 @@ mod tests {
                 let (now, later) = rest.split_at(capacity);
                 space.extend_from_slice(now);
                 rest = later;
-                *rooms += 1;
+                *reads += 1;
             }
             let frame = decoder.take().expect("it is short enough").expect("it is whole");
             frame.as_ptr()

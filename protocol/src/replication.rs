@@ -96,10 +96,11 @@ mod tests {
         let frame = codec::encode_request(18, 1, None, &request).expect("it can be encoded");
         let mut body = Bytes::from(frame.into_vec().concat()).slice(4..);
         crate::header::decode_request_head(&mut body).expect("a header");
-        let heard: FetchRequest = codec::decode_request(18, &mut body).expect("a request");
-        let heard = heard.topics[0].partitions.iter().map(|one| (start_on_disk(one), synced(one)));
-        let heard: Vec<_> = heard.collect();
-        assert_eq!(heard, [(Some(Offset(3)), Offset(7)), (None, Offset::ZERO)]);
+        let decoded: FetchRequest = codec::decode_request(18, &mut body).expect("a request");
+        let decoded =
+            decoded.topics[0].partitions.iter().map(|one| (start_on_disk(one), synced(one)));
+        let decoded: Vec<_> = decoded.collect();
+        assert_eq!(decoded, [(Some(Offset(3)), Offset(7)), (None, Offset::ZERO)]);
 
         let partitions =
             vec![with_sync_awaited(PartitionData::default()), PartitionData::default()];
@@ -109,8 +110,8 @@ mod tests {
         let frame = codec::encode_response(key, 18, 1, &response).expect("it can be encoded");
         let mut body = Bytes::from(frame.into_vec().concat()).slice(4..);
         crate::header::decode_correlation_id(&mut body).expect("a header");
-        let heard: FetchResponse = codec::decode_response(18, &mut body).expect("a response");
-        let heard = heard.responses[0].partitions.iter().map(is_sync_awaited);
-        assert_eq!(heard.collect::<Vec<_>>(), [true, false]);
+        let decoded: FetchResponse = codec::decode_response(18, &mut body).expect("a response");
+        let decoded = decoded.responses[0].partitions.iter().map(is_sync_awaited);
+        assert_eq!(decoded.collect::<Vec<_>>(), [true, false]);
     }
 }

@@ -119,14 +119,14 @@ impl OpenFiles {
 /// Moves the clock's hand until the ring is within its limit, or the hand has passed each slot
 /// twice. It stops earlier in a large ring, where thousands of files may be in use until their next
 /// sync.
-fn sweep(circle: &mut VecDeque<Weak<Slot>>, max: usize, empty: fn(&Slot) -> Emptied) {
-    let mut steps = circle.len().min(SWEEP_MAX) * 2;
-    while circle.len() > max && steps > 0 {
+fn sweep(ring: &mut VecDeque<Weak<Slot>>, max: usize, empty: fn(&Slot) -> Emptied) {
+    let mut steps = ring.len().min(SWEEP_MAX) * 2;
+    while ring.len() > max && steps > 0 {
         steps -= 1;
-        let Some(weak) = circle.pop_front() else { return };
+        let Some(weak) = ring.pop_front() else { return };
         let Some(slot) = weak.upgrade() else { continue };
         if slot.used.swap(false, Ordering::Relaxed) || empty(&slot) == Emptied::InUse {
-            circle.push_back(weak);
+            ring.push_back(weak);
         }
     }
 }

@@ -36,7 +36,7 @@ impl EventLog {
     }
 
     /// Adds the records returned by a poll.
-    pub fn note(&self, records: Vec<Record>) {
+    pub fn add_records(&self, records: Vec<Record>) {
         self.write(|entries| entries.read.extend(records));
     }
 
@@ -129,7 +129,7 @@ async fn run(
 ) -> Result<(), client::Error> {
     consumer.subscribe([topic])?;
     while stopped.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
-        events.note(consumer.poll(Duration::from_millis(100)).await?);
+        events.add_records(consumer.poll(Duration::from_millis(100)).await?);
     }
     consumer.close().await
 }

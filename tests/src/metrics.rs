@@ -44,9 +44,9 @@ pub struct Samples(BTreeMap<String, f64>);
 impl Samples {
     /// Fetches and parses the page of a broker.
     pub fn of(http: SocketAddr) -> Result<Self> {
-        let answer = http::get(http, "/metrics")?;
-        ensure!(answer.status == 200, "{answer:?}");
-        Self::parse(&answer.body)
+        let response = http::get(http, "/metrics")?;
+        ensure!(response.status == 200, "{response:?}");
+        Self::parse(&response.body)
     }
 
     /// Parses a page.

@@ -34,7 +34,7 @@ impl Provider {
         #[expect(clippy::disallowed_methods, reason = "a server for real processes")]
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let answer = |path: &str| match path {
+                let respond = |path: &str| match path {
                     "/keys" => keys.clone(),
                     _ => json!({
                         "access_token": token(&key, &user, seconds),
@@ -44,7 +44,7 @@ impl Provider {
                     .to_string(),
                 };
                 // Ignore errors: a client may close the connection early.
-                let _ = serve(stream, answer);
+                let _ = serve(stream, respond);
             }
         });
         Ok(Self(address))
@@ -69,7 +69,7 @@ fn token(key: &EncodingKey, user: &str, seconds: u64) -> String {
     encode(&Header::new(Algorithm::ES256), &claims, key).expect("sign the token")
 }
 
-fn serve(mut stream: TcpStream, answer: impl Fn(&str) -> String) -> std::io::Result<()> {
+fn serve(mut stream: TcpStream, respond: impl Fn(&str) -> String) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut first = String::new();
     let mut length = 0;
@@ -86,7 +86,7 @@ fn serve(mut stream: TcpStream, answer: impl Fn(&str) -> String) -> std::io::Res
         }
     }
     std::io::copy(&mut reader.take(length), &mut std::io::sink())?;
-    let body = answer(first.split(' ').nth(1).unwrap_or_default());
+    let body = respond(first.split(' ').nth(1).unwrap_or_default());
     let length = body.len();
     write!(
         stream,

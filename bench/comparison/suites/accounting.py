@@ -10,7 +10,7 @@ import sys
 import time
 
 from ..loads import UNBATCHED, bench, command
-from ..machine import await_idle_disk, level_ground
+from ..machine import await_idle_disk, reset_machine
 from ..options import fixed, scaled
 from ..programs import background, run
 
@@ -55,7 +55,7 @@ def dump(trial):
         "topic load": ["topic", "load", "to", "--file", file],
     }
     for name, arguments in steps.items():
-        level_ground()
+        reset_machine()
         began, process = time.monotonic(), subprocess.Popen(command(broker, *arguments), stdout=subprocess.DEVNULL)
         peak = peak_memory(process)
         if process.returncode != 0:

@@ -55,8 +55,8 @@ class Shipper:
         settings = {"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 0, "message.timeout.ms": 120_000}
         backoff = {"retry.backoff.ms": 10, "retry.backoff.max.ms": 50, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50}
         # By default, librdkafka waits a minute before it gives up on a frozen broker.
-        patience = {"socket.timeout.ms": 5000, "topic.metadata.refresh.interval.ms": 1000}
-        self.producer = cluster.kafka.Producer(settings | backoff | patience | {"log_level": 2})
+        timeouts = {"socket.timeout.ms": 5000, "topic.metadata.refresh.interval.ms": 1000}
+        self.producer = cluster.kafka.Producer(settings | backoff | timeouts | {"log_level": 2})
 
     def send(self):
         sent = time.monotonic()

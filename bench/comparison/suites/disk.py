@@ -28,7 +28,7 @@ import time
 from ..cgroups import BANDWIDTH, LimitedDisk
 from ..cluster import NODES
 from ..loads import warm_up_records
-from ..machine import level_ground
+from ..machine import reset_machine
 from ..options import fixed, scaled
 from ..programs import ROOT, background, confluent_kafka, java, rdkafka_performance, run
 
@@ -80,7 +80,7 @@ def measure(case, trial):
             node.check_alive()
             time.sleep(0.5)
         disk.limit(node)
-    level_ground()
+    reset_machine()
     if "group" in words:
         trial.cleanup.enter_context(consuming(system))
     with stalled_checkpoints(nodes if "stalled" in words else []):

@@ -9,7 +9,7 @@ import functools
 
 from .. import relay
 from ..loads import GB, bench, command, new_name
-from ..machine import await_idle_disk, free_port, level_ground
+from ..machine import await_idle_disk, free_port, reset_machine
 from ..options import fixed, scaled
 from ..programs import run
 from ..warm_up import warm_up
@@ -58,7 +58,7 @@ def measure(fetchers, trial):
     warm_up(cluster, lambda: produce(cluster, *BULK, "--num", fixed(100_000, 1000)))
     await_idle_disk()
     paced, paced_cpu = produce(cluster, *steady)
-    level_ground()
+    reset_machine()
     bulk, bulk_cpu = produce(cluster, *BULK, "--num", scaled(600_000, 1000))
     figures = {
         "full speed, MB/s": bulk["megabytesPerSecond"],

@@ -8,7 +8,7 @@ import signal
 import time
 
 from ..loads import GB, bench, command, warm_up_records
-from ..machine import drop_page_cache, level_ground
+from ..machine import drop_page_cache, reset_machine
 from ..options import fixed, scaled
 from ..programs import background
 
@@ -22,7 +22,7 @@ QUIETLY = ["--reporting-interval", "1h"]
 def warm_broker(trial):
     broker = trial.broker().start()
     warm_up_records(broker)
-    level_ground()
+    reset_machine()
     return broker
 
 

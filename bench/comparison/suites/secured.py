@@ -9,7 +9,7 @@ import time
 
 from .. import wire
 from ..loads import GB, UNBATCHED, bench, command, new_name, topic_flags, warm_up_records
-from ..machine import free_port, level_ground
+from ..machine import free_port, reset_machine
 from ..options import fixed, scaled
 from ..programs import background, run, sapwood
 from ..warm_up import warm_up
@@ -72,7 +72,7 @@ def traffic(how, trial):
         return {f"write, {how}: CPU-s/GB": (between - before) / size, f"read, {how}: CPU-s/GB": (after - between) / size}
 
     warm_up(broker, lambda: write_and_read(fixed(300_000, 1000)))
-    level_ground()
+    reset_machine()
     return write_and_read(scaled(1_000_000, 1000))
 
 
@@ -109,7 +109,7 @@ def cost_of_request(broker, topic):
     count = scaled(100_000, 500)
     load = lambda: bench(broker, "produce", "-t", topic, "-n", count, "-s", 100, "--acks", 1, *UNBATCHED, "--in-flight", 5)
     warm_up(broker, load)
-    level_ground()
+    reset_machine()
     before = broker.cpu()
     load()
     return (broker.cpu() - before) * 1e6 / count
@@ -141,7 +141,7 @@ def beside_noise(broker, quiet, noisy, *noise):
     load = ["-t", "quiet", "-r", 1000, "-s", SIZE, "--acks", "all", "-d", f"{seconds}s", *topic]
     p99 = lambda: bench(broker, "produce", *load, connection=quiet)["aggregatedPublishLatency99pct"]
     warm_up_records(broker)
-    level_ground()
+    reset_machine()
     warm_up(broker, p99)
     alone = p99()
     others = command(broker, "bench", "produce", "-t", "noisy", "-s", SIZE, *noise, "-d", f"{seconds + 3}s", *topic, connection=noisy)

@@ -9,7 +9,7 @@ import struct
 import time
 
 from .. import wire
-from ..machine import level_ground
+from ..machine import reset_machine
 from ..options import fixed, scaled
 
 BROKERS = ["sapwood", "kafka"]
@@ -25,7 +25,7 @@ def w6(trial):
     """Measures the time to the first Metadata response with an empty directory, and the restart after kill -9 with 5 KB per partition."""
     broker = trial.broker()
     count = scaled(2000, 10)
-    level_ground()
+    reset_machine()
     figures = {"W6 empty start ms": broker.begin(broker.await_leaders) * 1000}
     wire.create_topic(broker.port, "many", {}, count)
     broker.await_leaders(count)

@@ -22,7 +22,7 @@ import sys
 import time
 
 from ..loads import GB, bench, command, new_name
-from ..machine import await_idle_disk, level_ground
+from ..machine import await_idle_disk, reset_machine
 from ..options import fixed, scaled
 from ..programs import background, run
 from ..store import Store, yield_processors
@@ -57,7 +57,7 @@ class History:
         self.broker = broker = trial.broker(self.store.settings() | settings).start()
         # The upload begins after the last write, so that the producer does not limit its rate.
         broker.create("old", broker.nosync | {"remote.backup.enable": "false", "segment.bytes": str(TAIL_BYTES)}, PARTITIONS)
-        level_ground()
+        reset_machine()
         bench(broker, "produce", "-t", "old", "-n", self.count, "-s", SIZE, "--key", "seq", "--batch", "16KiB", "--verify")
         tiered = ["remote.backup.enable=true", "remote.storage.enable=true", f"local.retention.bytes={TAIL_BYTES // 4}"]
         run(*command(broker, "topic", "config", "set", "old", *tiered))

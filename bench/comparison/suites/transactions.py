@@ -3,7 +3,7 @@
 from statistics import median
 
 from ..loads import GB, bench, new_name, topic_flags
-from ..machine import level_ground
+from ..machine import reset_machine
 from ..options import fixed
 from ..warm_up import warm_up
 
@@ -28,7 +28,7 @@ def warm_broker(trial):
         broker.delete(topic)
 
     warm_up(broker, load)
-    level_ground()
+    reset_machine()
     return broker
 
 

@@ -43,7 +43,7 @@ pub struct Assessment {
     pub lost_brokers: Vec<i32>,
     /// The runs of the search, in their order.
     pub steps: Vec<Step>,
-    /// Sentences that a reader needs to judge the figures.
+    /// Sentences that a reader needs to interpret the figures.
     pub notes: Vec<String>,
 }
 

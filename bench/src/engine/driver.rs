@@ -130,7 +130,7 @@ impl Driver {
     }
 
     /// Reports a failure for each record that was due before the end but never sent. Otherwise, a
-    /// broker that cannot keep up with the rate would be judged only by the records that it
+    /// broker that cannot keep up with the rate would be measured only by the records that it
     /// accepted.
     fn report_omitted(&self, start: Start, slots: &[ProducerSlot]) {
         let Some(end) = self.end.filter(|end| start.elapsed() >= *end) else { return };

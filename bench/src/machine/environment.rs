@@ -10,7 +10,7 @@ use client::{Cluster, Error};
 use protocol::ids::TopicName;
 use serde::{Deserialize, Serialize};
 
-use super::files::{file_system, value, whole};
+use super::files::{file_system, read_trimmed, value};
 use super::{BrokerProcess, LocalBrokers};
 use crate::clock;
 
@@ -67,7 +67,7 @@ impl Environment {
             cpus: std::thread::available_parallelism().map_or(1, usize::from),
             memory: value("/proc/meminfo", "MemTotal").unwrap_or_default(),
             kernel: format!("{} {}", text(name.sysname()), text(name.release())),
-            congestion_control: whole("/proc/sys/net/ipv4/tcp_congestion_control")
+            congestion_control: read_trimmed("/proc/sys/net/ipv4/tcp_congestion_control")
                 .unwrap_or_default(),
             ..Self::default()
         }

@@ -10,7 +10,7 @@ pub(super) fn value(file: &str, name: &str) -> Option<String> {
 }
 
 /// Returns the whole file, without whitespace at either end.
-pub(super) fn whole(file: &str) -> Option<String> {
+pub(super) fn read_trimmed(file: &str) -> Option<String> {
     std::fs::read_to_string(file).ok().map(|text| text.trim().to_owned())
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::files::whole;
+use super::files::read_trimmed;
 use super::{LocalBrokers, Usage};
 
 /// The load in a period. The use of processors is counted in whole processors, so 1.5 is one and a
@@ -55,7 +55,7 @@ impl Counters {
             tester: Usage::of("self").unwrap_or_default().cpu,
             busiest_thread: busiest_thread(),
             brokers: brokers.usage_of_each(),
-            machine: whole("/proc/stat").and_then(|stat| ticks(&stat)).unwrap_or_default(),
+            machine: read_trimmed("/proc/stat").and_then(|stat| ticks(&stat)).unwrap_or_default(),
             network: network(),
         }
     }
@@ -106,7 +106,7 @@ fn network() -> BTreeMap<String, f64> {
     let mut all = BTreeMap::new();
     for interface in names_in("/sys/class/net") {
         let path = |file: &str| format!("/sys/class/net/{interface}/{file}");
-        let number = |file: &str| whole(&path(file))?.parse::<f64>().ok();
+        let number = |file: &str| read_trimmed(&path(file))?.parse::<f64>().ok();
         let is_physical = fs::exists(path("device")).unwrap_or(false);
         let Some(megabits) = number("speed").filter(|speed| is_physical && *speed > 0.0) else {
             continue;

@@ -25,7 +25,7 @@ pub struct Page {
     pub against: Option<Box<Self>>,
     /// The figures of the whole run: name, value and unit.
     pub figures: Vec<(String, String, &'static str)>,
-    /// The notes that a reader needs to judge the figures.
+    /// The notes that a reader needs to interpret the figures.
     pub notes: Vec<String>,
     /// The charts for which the result has numbers.
     pub charts: Vec<Chart>,

@@ -14,7 +14,7 @@ use protocol::messages::{self, DescribeProducersRequest, WriteTxnMarkersRequest}
 use super::{Admin, text};
 use crate::boxed;
 use crate::cluster::ConnectionType;
-use crate::cluster::leaders::{Answers, call_leaders_with_retries};
+use crate::cluster::leaders::{PartitionResults, call_leaders_with_retries};
 use crate::error::Error;
 use crate::wire::by_topic;
 
@@ -103,14 +103,14 @@ impl Admin {
         &self,
         broker: NodeId,
         partitions: &[TopicPartition],
-    ) -> Result<Answers<Vec<ActiveProducer>>, Error> {
+    ) -> Result<PartitionResults<Vec<ActiveProducer>>, Error> {
         let connection = self.cluster.node(broker, ConnectionType::Ordinary).await?;
-        let mut answers = Answers::new();
+        let mut results = PartitionResults::new();
         for some in partitions.chunks(PARTITIONS_MAX) {
             let response = connection.call(&request(some)).await?;
             for topic in &response.topics {
                 let Ok(name) = TopicName::new(&topic.name) else { continue };
-                answers.extend(topic.partitions.iter().map(|partition| {
+                results.extend(topic.partitions.iter().map(|partition| {
                     let index = PartitionIndex(partition.partition_index);
                     let of = TopicPartition { topic: name.clone(), partition: index };
                     let producers = producers(&of, partition);
@@ -118,7 +118,7 @@ impl Admin {
                 }));
             }
         }
-        Ok(answers)
+        Ok(results)
     }
 
     /// Aborts a transaction in one partition without asking its coordinator, for hanging
@@ -131,12 +131,12 @@ impl Admin {
     ) -> Result<(), Error> {
         let wanted = BTreeMap::from([(of.clone(), transaction)]);
         let each = call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
-            let mut answers = Answers::new();
+            let mut results = PartitionResults::new();
             for (of, transaction) in wanted {
                 let aborted = self.abort_on(leader, &of, transaction).await;
-                answers.push((of, aborted));
+                results.push((of, aborted));
             }
-            Ok(answers)
+            Ok(results)
         });
         each.await?.into_values().collect()
     }

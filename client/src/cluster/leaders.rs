@@ -9,7 +9,7 @@ use super::{Cluster, TopicSelection};
 use crate::error::Error;
 
 /// The result for each partition.
-pub(crate) type Answers<A> = Vec<(TopicPartition, Result<A, Error>)>;
+pub(crate) type PartitionResults<A> = Vec<(TopicPartition, Result<A, Error>)>;
 
 /// Asks each leader about the partitions that it leads. If a leader fails, all of its partitions
 /// fail.
@@ -17,31 +17,31 @@ pub(crate) async fn call_leaders<Q: Clone, A, F>(
     cluster: &Cluster,
     queries: &BTreeMap<TopicPartition, Q>,
     send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
-) -> Answers<A>
+) -> PartitionResults<A>
 where
-    F: Future<Output = Result<Answers<A>, Error>>,
+    F: Future<Output = Result<PartitionResults<A>, Error>>,
 {
     let mut by_leader: BTreeMap<NodeId, Vec<(TopicPartition, Q)>> = BTreeMap::new();
-    let mut answers = Vec::with_capacity(queries.len());
+    let mut responses = Vec::with_capacity(queries.len());
     for (partition, query) in queries {
         match cluster.leader_of(partition).await {
             Ok(leader) => {
                 by_leader.entry(leader).or_default().push((partition.clone(), query.clone()));
             }
-            Err(error) => answers.push((partition.clone(), Err(error))),
+            Err(error) => responses.push((partition.clone(), Err(error))),
         }
     }
     let asking = by_leader.into_iter().map(|(leader, queries)| {
         let partitions: Vec<_> = queries.iter().map(|(of, _)| of.clone()).collect();
-        let answer = send(leader, queries);
+        let response = send(leader, queries);
         async move {
-            answer.await.unwrap_or_else(|error| {
+            response.await.unwrap_or_else(|error| {
                 partitions.into_iter().map(|of| (of, Err(error.clone()))).collect()
             })
         }
     });
-    answers.extend(join_all(asking).await.into_iter().flatten());
-    answers
+    responses.extend(join_all(asking).await.into_iter().flatten());
+    responses
 }
 
 /// Like [`call_leaders`], but retries partitions with a retriable error until the operation
@@ -52,20 +52,20 @@ pub(crate) async fn call_leaders_with_retries<Q: Clone, A, F>(
     send: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
 ) -> Result<BTreeMap<TopicPartition, Result<A, Error>>, Error>
 where
-    F: Future<Output = Result<Answers<A>, Error>>,
+    F: Future<Output = Result<PartitionResults<A>, Error>>,
 {
     let mut attempts = cluster.attempts(cluster.options().operation_timeout);
-    let mut answers = BTreeMap::new();
+    let mut responses = BTreeMap::new();
     let mut missing = queries.clone();
     loop {
         for (partition, result) in call_leaders(cluster, &missing, &send).await {
             if !result.as_ref().is_err_and(Error::is_retriable) {
                 missing.remove(&partition);
             }
-            answers.insert(partition, result);
+            responses.insert(partition, result);
         }
         if missing.is_empty() || !attempts.again().await {
-            return Ok(answers);
+            return Ok(responses);
         }
         let mut topics: Vec<TopicName> = missing.keys().map(|of| of.topic.clone()).collect();
         topics.dedup();
@@ -73,7 +73,7 @@ where
         // Do not wait for topics that do not exist.
         missing.retain(|partition, _| view.partition(partition).is_some());
         if missing.is_empty() {
-            return Ok(answers);
+            return Ok(responses);
         }
     }
 }

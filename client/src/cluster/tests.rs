@@ -188,7 +188,8 @@ async fn separate_group_connections_do_not_block_each_other() {
     let other = cluster.with_dedicated_connections();
     let mut connection_types = Vec::new();
     for member in [&one, &other, &one.clone()] {
-        connection_types.push(member.node(leader, ConnectionType::Group).await.expect("a lane"));
+        connection_types
+            .push(member.node(leader, ConnectionType::Group).await.expect("a connection"));
         member.node(leader, ConnectionType::Ordinary).await.expect("the shared connection");
     }
     assert_eq!(connections.load(Ordering::SeqCst), 3, "a shared one, and one for each member");

@@ -29,8 +29,8 @@ impl Connection {
         let length = length.map_err(|_| Error::Invalid("the request exceeds 2 GB".into()))?;
         let chunks = vec![length.to_be_bytes().to_vec().into(), header.into(), body.into()];
         let permit = self.acquire_capacity(&chunks).await?;
-        let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { correlation, answer, _permit: permit };
+        let (reply, answered) = oneshot::channel();
+        let waiting = Waiting { correlation, reply, _permit: permit };
         self.shared.enqueue(Outgoing { chunks, unanswered: None }, Some(waiting))?;
         let mut frame = self.shared.wait(answered, Duration::ZERO, api_key).await?;
         // Skip the correlation id, which has been checked.

@@ -6,7 +6,7 @@ use crate::tls;
 
 /// Returns the operating system's message without the number that `io::Error` adds.
 pub(super) fn describe(error: &io::Error) -> String {
-    if let Some(why) = tls::why(error) {
+    if let Some(why) = tls::explain_error(error) {
         return why;
     }
     match error.kind() {

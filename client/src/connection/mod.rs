@@ -145,7 +145,7 @@ struct Outgoing {
 /// A request that awaits its response.
 struct Waiting {
     correlation: i32,
-    answer: oneshot::Sender<Result<Bytes, Error>>,
+    reply: oneshot::Sender<Result<Bytes, Error>>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -258,8 +258,8 @@ impl Connection {
     ) -> Result<impl Future<Output = Result<R::Response, Error>> + Send + use<R>, Error> {
         let (correlation, chunks) = self.encode(request, version)?;
         let permit = self.acquire_capacity(&chunks).await?;
-        let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { correlation, answer, _permit: permit };
+        let (reply, answered) = oneshot::channel();
+        let waiting = Waiting { correlation, reply, _permit: permit };
         self.shared.enqueue(Outgoing { chunks, unanswered: None }, Some(waiting))?;
 
         let shared = Arc::clone(&self.shared);
@@ -362,7 +362,7 @@ impl Shared {
     }
 
     /// Delivers a frame to the oldest pending request.
-    fn answer(&self, frame: Bytes) -> Result<(), Error> {
+    fn complete_request(&self, frame: Bytes) -> Result<(), Error> {
         let malformed = |cause: String| Error::Malformed { address: self.address.clone(), cause };
         let Some(id) = frame.first_chunk().map(|bytes| i32::from_be_bytes(*bytes)) else {
             return Err(malformed(format!("a response of {} bytes", frame.len())));
@@ -371,13 +371,13 @@ impl Shared {
         match head {
             Some(head) if head.correlation == id => {
                 // The caller may have stopped waiting, so an error does not matter.
-                let _ = head.answer.send(Ok(frame));
+                let _ = head.reply.send(Ok(frame));
                 Ok(())
             }
             Some(head) => {
                 let error =
                     malformed(format!("received response {id} instead of {}", head.correlation));
-                let _ = head.answer.send(Err(error.clone()));
+                let _ = head.reply.send(Err(error.clone()));
                 Err(error)
             }
             None => Err(malformed(format!("received response {id} without a request"))),
@@ -398,7 +398,7 @@ impl Shared {
         self.capacity.close();
         self.stop_tasks();
         for request in waiting {
-            let _ = request.answer.send(Err(error.clone()));
+            let _ = request.reply.send(Err(error.clone()));
         }
     }
 

@@ -42,7 +42,7 @@ fn deliver(decoder: &mut FrameDecoder, shared: &Shared) -> Result<(), Error> {
             cause: error.to_string(),
         })?;
         match frame {
-            Some(frame) => shared.answer(frame)?,
+            Some(frame) => shared.complete_request(frame)?,
             None => return Ok(()),
         }
     }

@@ -36,7 +36,7 @@ impl Script {
         }
     }
 
-    async fn answer<B: ApiBody>(&mut self, version: i16, correlation: i32, body: &B) {
+    async fn respond<B: ApiBody>(&mut self, version: i16, correlation: i32, body: &B) {
         let frame = encode_response(B::KEY, version, correlation, body);
         let frame = frame.map(Chunks::into_bytes).expect("the response can be encoded");
         self.stream.write_all(&frame).await.expect("the client reads");
@@ -46,13 +46,13 @@ impl Script {
     async fn handshake(&mut self, apis: &[(ApiKey, i16, i16)]) {
         let (head, _) = self.request().await.expect("the handshake comes first");
         assert_eq!(head.api_key, ApiKey::ApiVersions as i16);
-        self.answer(head.version, head.correlation_id, &versions(0, apis)).await;
+        self.respond(head.version, head.correlation_id, &versions(0, apis)).await;
     }
 
     /// Answers a Heartbeat. The throttle time distinguishes the responses.
     async fn heartbeat(&mut self, head: &RequestHead, throttle_time_ms: i32) {
         let body = HeartbeatResponse::default().with_throttle_time_ms(throttle_time_ms);
-        self.answer(head.version, head.correlation_id, &body).await;
+        self.respond(head.version, head.correlation_id, &body).await;
     }
 }
 
@@ -94,8 +94,8 @@ async fn connected(options: ConnectionOptions) -> (Connection, Script) {
 /// Sends a Heartbeat. Returns a future of the throttle time in the response.
 async fn heartbeat(connection: &Connection) -> impl Future<Output = Result<i32, Error>> + use<> {
     let sent = connection.send(&HeartbeatRequest::default(), 4, Duration::ZERO).await;
-    let answer = sent.expect("the connection is open");
-    async move { answer.await.map(|answer| answer.throttle_time_ms) }
+    let result = sent.expect("the connection is open");
+    async move { result.await.map(|result| result.throttle_time_ms) }
 }
 
 #[tokio::test]
@@ -124,8 +124,8 @@ async fn a_response_out_of_order_closes_the_connection() {
     script.request().await.expect("a");
     let (second, _) = script.request().await.expect("b");
     script.heartbeat(&second, 20).await;
-    for answer in [a.await, b.await] {
-        assert!(matches!(answer, Err(Error::Malformed { .. })), "{answer:?}");
+    for result in [a.await, b.await] {
+        assert!(matches!(result, Err(Error::Malformed { .. })), "{result:?}");
     }
     assert!(connection.ended().is_some());
 }
@@ -149,8 +149,8 @@ async fn a_lost_connection_fails_all_pending_requests_with_a_retriable_error() {
     let b = heartbeat(&connection).await;
     script.request().await.expect("a");
     drop(script);
-    for answer in [a.await, b.await] {
-        let error = answer.expect_err("the broker is gone");
+    for result in [a.await, b.await] {
+        let error = result.expect_err("the broker is gone");
         assert!(matches!(error, Error::Disconnected { .. }), "{error:?}");
         assert!(error.is_retriable() && error.wants_metadata());
         assert_eq!(error.kind(), Kind::Unreachable);
@@ -174,11 +174,11 @@ async fn a_request_may_ask_the_broker_to_wait_longer_than_the_timeout() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
     let max_wait = Duration::from_secs(300);
     let sent = connection.send(&HeartbeatRequest::default(), 4, max_wait).await;
-    let answer = tokio::spawn(sent.expect("the connection is open"));
+    let result = tokio::spawn(sent.expect("the connection is open"));
     let (head, _) = script.request().await.expect("it was sent");
     tokio::time::advance(max_wait).await;
     script.heartbeat(&head, 1).await;
-    assert!(answer.await.expect("no panic").is_ok());
+    assert!(result.await.expect("no panic").is_ok());
 }
 
 #[tokio::test]
@@ -216,10 +216,10 @@ async fn the_last_handle_closes_the_socket() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
     let other = connection.clone();
     drop(connection);
-    let answer = heartbeat(&other).await;
+    let result = heartbeat(&other).await;
     let (head, _) = script.request().await.expect("a clone keeps it open");
     script.heartbeat(&head, 1).await;
-    assert_eq!(answer.await, Ok(1));
+    assert_eq!(result.await, Ok(1));
     drop(other);
     assert!(script.request().await.is_none());
 }
@@ -232,10 +232,10 @@ async fn the_handshake_is_retried_with_a_version_that_the_broker_supports() {
     // KIP-511: version 0, error 35, and the broker's own range.
     let old = [(ApiKey::ApiVersions, 0, 2)];
     let unsupported = protocol::ErrorCode::UnsupportedVersion.code();
-    script.answer(0, head.correlation_id, &versions(unsupported, &old)).await;
+    script.respond(0, head.correlation_id, &versions(unsupported, &old)).await;
     let (head, _) = script.request().await.expect("the second try");
     assert_eq!(head.version, 2);
-    script.answer(2, head.correlation_id, &versions(0, &USUAL)).await;
+    script.respond(2, head.correlation_id, &versions(0, &USUAL)).await;
     let connection = opening.await.expect("no panic").expect("the second try was answered");
     assert_eq!(connection.versions().of(ApiKey::Heartbeat as i16), Some(0..=4));
 }
@@ -251,7 +251,7 @@ async fn a_call_uses_the_highest_common_version() {
     });
     let (head, _) = script.request().await.expect("the call");
     assert_eq!(head.version, 2);
-    script.answer(2, head.correlation_id, &ListGroupsResponse::default()).await;
+    script.respond(2, head.correlation_id, &ListGroupsResponse::default()).await;
     assert!(calling.await.expect("no panic").is_ok());
     let unknown = connection.call(&HeartbeatRequest::default()).await;
     assert!(matches!(unknown, Err(Error::Unsupported { .. })), "{unknown:?}");
@@ -272,7 +272,7 @@ async fn a_peer_that_does_not_speak_kafkas_protocol_is_reported() {
 #[tokio::test]
 async fn a_response_may_arrive_byte_by_byte() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
-    let answer = heartbeat(&connection).await;
+    let result = heartbeat(&connection).await;
     let (head, _) = script.request().await.expect("it was sent");
     let body = HeartbeatResponse::default().with_throttle_time_ms(5);
     let frame = encode_response(ApiKey::Heartbeat, head.version, head.correlation_id, &body);
@@ -281,5 +281,5 @@ async fn a_response_may_arrive_byte_by_byte() {
         script.stream.write_all(&[byte]).await.expect("the client reads");
         tokio::task::yield_now().await;
     }
-    assert_eq!(answer.await, Ok(5));
+    assert_eq!(result.await, Ok(5));
 }

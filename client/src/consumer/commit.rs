@@ -51,8 +51,8 @@ impl Consumer {
         let group = &group;
         let gone = cluster
             .retrying(|| async move {
-                let answer = coordinator(cluster, group).await?.call(request).await?;
-                let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+                let response = coordinator(cluster, group).await?.call(request).await?;
+                let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
                 let mut gone = None;
                 for partition in partitions {
                     let doing = || format!("commit the offsets of group \"{group}\"");

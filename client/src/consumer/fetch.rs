@@ -72,13 +72,13 @@ impl Fetcher {
     }
 
     /// Waits for the next response. Returns `None` at once if no fetch is in flight.
-    pub(super) async fn answer(&mut self) -> Option<Response> {
+    pub(super) async fn next_response(&mut self) -> Option<Response> {
         self.in_flight.next().await
     }
 
     /// Returns a response that has already arrived, if any. Also polls newly added fetches, which
     /// starts them.
-    pub(super) fn answer_now(&mut self) -> Option<Response> {
+    pub(super) fn try_next_response(&mut self) -> Option<Response> {
         futures::FutureExt::now_or_never(self.in_flight.next()).flatten()
     }
 
@@ -188,11 +188,11 @@ impl Fetcher {
     /// out of range without a reset policy.
     pub(super) fn handle_response(
         &mut self,
-        answer: Response,
+        fetched: Response,
         positions: &mut Positions,
         now: Instant,
     ) -> Result<bool, Error> {
-        let Response { leader, requested, view, result } = answer;
+        let Response { leader, requested, view, result } = fetched;
         self.busy.remove(&leader);
         let rest = now + self.cluster.options().backoff.initial;
         let response = result.and_then(|response| {

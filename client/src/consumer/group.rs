@@ -198,8 +198,8 @@ impl Task {
             .with_generation_id(self.identity.generation)
             .with_member_id(self.identity.member.clone())
             .with_group_instance_id(self.instance());
-        let answer = self.connection().await?.call(&request).await?;
-        Error::check(answer.error_code, None, || self.doing("stay in"))
+        let response = self.connection().await?.call(&request).await?;
+        Error::check(response.error_code, None, || self.doing("stay in"))
     }
 
     /// Joins the group. Retries until it succeeds or fails permanently.
@@ -244,16 +244,19 @@ impl Task {
         let request = self.join_request(topics, owned);
         let wait = self.options.poll_interval_max + JOIN_SLACK;
         let version = connection.versions().pick(ApiKey::JoinGroup, connection.address())?;
-        let answer = connection.send(&request, version, wait).await?.await?;
-        if !answer.member_id.is_empty() {
-            self.identity.member = answer.member_id.clone();
+        let response = connection.send(&request, version, wait).await?.await?;
+        if !response.member_id.is_empty() {
+            self.identity.member = response.member_id.clone();
         }
-        Error::check(answer.error_code, None, || self.doing("join"))?;
-        self.identity.generation = answer.generation_id;
-        let leads = answer.leader == answer.member_id;
-        let assignments =
-            if leads && !answer.skip_assignment { self.assign(&answer).await? } else { Vec::new() };
-        let partitions = self.sync(&connection, &answer, assignments).await?;
+        Error::check(response.error_code, None, || self.doing("join"))?;
+        self.identity.generation = response.generation_id;
+        let leads = response.leader == response.member_id;
+        let assignments = if leads && !response.skip_assignment {
+            self.assign(&response).await?
+        } else {
+            Vec::new()
+        };
+        let partitions = self.sync(&connection, &response, assignments).await?;
         Ok(Joined { partitions, leads })
     }
 
@@ -283,14 +286,14 @@ impl Task {
     /// Computes the assignment, as the leader.
     async fn assign(
         &self,
-        answer: &JoinGroupResponse,
+        response: &JoinGroupResponse,
     ) -> Result<Vec<SyncGroupRequestAssignment>, Error> {
-        let chosen = answer.protocol_name.as_deref().unwrap_or_default();
+        let chosen = response.protocol_name.as_deref().unwrap_or_default();
         let assignor = Assignor::from_name(chosen).ok_or_else(|| {
             Error::refused(self.doing("lead"), ErrorCode::InconsistentGroupProtocol, None)
         })?;
-        let mut members = Vec::with_capacity(answer.members.len());
-        for member in &answer.members {
+        let mut members = Vec::with_capacity(response.members.len());
+        for member in &response.members {
             let subscription = Subscription::decode(&member.metadata)
                 .map_err(|error| Error::Invalid(format!("{}: {error}", self.doing("lead"))))?;
             members.push(Member {
@@ -335,9 +338,9 @@ impl Task {
             .with_assignments(assignments);
         let wait = self.options.poll_interval_max + JOIN_SLACK;
         let version = connection.versions().pick(ApiKey::SyncGroup, connection.address())?;
-        let answer = connection.send(&request, version, wait).await?.await?;
-        Error::check(answer.error_code, None, || self.doing("join"))?;
-        let bytes: &Bytes = &answer.assignment;
+        let response = connection.send(&request, version, wait).await?.await?;
+        Error::check(response.error_code, None, || self.doing("join"))?;
+        let bytes: &Bytes = &response.assignment;
         let assignment = Assignment::decode(bytes)
             .map_err(|error| Error::Invalid(format!("{}: {error}", self.doing("join"))))?;
         Ok(assignment.partitions)

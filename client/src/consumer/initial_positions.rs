@@ -44,7 +44,7 @@ impl Consumer {
         let fetch =
             |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
         let question = (self.identity.clone(), partitions.to_vec());
-        self.pending.commits.answer(question, fetch).await
+        self.pending.commits.resolve(question, fetch).await
     }
 
     /// Asks the leaders for the offsets of pending resets.
@@ -56,7 +56,7 @@ impl Consumer {
         let cluster = self.cluster.clone();
         let isolation = self.options.isolation;
         let fetch = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
-        let listed = self.pending.resets.answer(wanted, fetch).await?;
+        let listed = self.pending.resets.resolve(wanted, fetch).await?;
         for (partition, result) in listed {
             let listed = match result {
                 Ok(listed) => listed,

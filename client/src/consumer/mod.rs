@@ -172,8 +172,8 @@ impl Consumer {
                 Ok(Err(error)) => return Err(error),
                 Err(_) => false,
             };
-            while let Some(answer) = self.fetcher.answer_now() {
-                self.handle_fetch_response(answer)?;
+            while let Some(response) = self.fetcher.try_next_response() {
+                self.handle_fetch_response(response)?;
             }
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
@@ -309,8 +309,8 @@ impl Consumer {
     /// Sends the next fetches, which are in flight while the application processes its records.
     fn fetch_ahead(&mut self) -> Result<(), Error> {
         self.wants_metadata |= self.fetcher.send(&self.positions, Instant::now());
-        match self.fetcher.answer_now() {
-            Some(answer) => self.handle_fetch_response(answer),
+        match self.fetcher.try_next_response() {
+            Some(response) => self.handle_fetch_response(response),
             None => Ok(()),
         }
     }
@@ -329,8 +329,8 @@ impl Consumer {
         };
         tokio::select! {
             biased;
-            Some(answer) = self.fetcher.answer(), if self.fetcher.is_waiting() => {
-                self.handle_fetch_response(answer)?;
+            Some(response) = self.fetcher.next_response(), if self.fetcher.is_waiting() => {
+                self.handle_fetch_response(response)?;
             }
             Some(event) = event => self.unfinished = Some(event),
             () = tokio::time::sleep_until(deadline.min(pause)) => {
@@ -340,9 +340,9 @@ impl Consumer {
         Ok(true)
     }
 
-    fn handle_fetch_response(&mut self, answer: fetch::Response) -> Result<(), Error> {
+    fn handle_fetch_response(&mut self, response: fetch::Response) -> Result<(), Error> {
         self.wants_metadata |=
-            self.fetcher.handle_response(answer, &mut self.positions, Instant::now())?;
+            self.fetcher.handle_response(response, &mut self.positions, Instant::now())?;
         Ok(())
     }
 
@@ -412,18 +412,18 @@ mod tests {
     {
         let options = crate::ClusterOptions::new(vec![crate::Address::new("127.0.0.1", 1)]);
         let mut consumer = Consumer::new(Cluster::lazily(options), ConsumerOptions::in_group("g"));
-        let (commands, heard) = mpsc::unbounded_channel();
-        let (teller, events) = mpsc::unbounded_channel();
+        let (commands, command_receiver) = mpsc::unbounded_channel();
+        let (event_sender, events) = mpsc::unbounded_channel();
         let polled = std::sync::Arc::new(parking_lot::Mutex::new(Instant::now()));
         consumer.membership = Some(Membership { commands, events, polled });
-        (consumer, heard, teller)
+        (consumer, command_receiver, event_sender)
     }
 
     /// Regression test: a dropped poll stalled the rebalance until the poll interval expired, and
     /// all records were then read again.
     #[tokio::test(start_paused = true)]
     async fn a_rebalance_continues_in_the_next_poll_if_one_is_dropped() {
-        let (mut consumer, mut heard, group) = member();
+        let (mut consumer, mut command_receiver, group) = member();
         let partition = TopicPartition {
             topic: TopicName::new("t").expect("a valid name"),
             partition: PartitionIndex(0),
@@ -434,19 +434,19 @@ mod tests {
         let dropped =
             tokio::time::timeout(Duration::from_millis(10), consumer.poll(Duration::from_secs(60)));
         assert!(dropped.await.is_err(), "it tries to commit");
-        assert!(heard.try_recv().is_err());
+        assert!(command_receiver.try_recv().is_err());
         consumer.poll(Duration::ZERO).await.expect("there is no error");
-        assert!(matches!(heard.try_recv(), Ok(group::Command::Join { .. })));
+        assert!(matches!(command_receiver.try_recv(), Ok(group::Command::Join { .. })));
         assert!(consumer.assignment().is_empty());
     }
 
     #[tokio::test]
     async fn a_consumer_rejoins_once_when_partitions_are_added() {
-        let (mut consumer, mut heard, _group) = member();
+        let (mut consumer, mut command_receiver, _group) = member();
         consumer.is_outdated = true;
         consumer.handle_events().await.expect("there is no error");
-        assert!(matches!(heard.try_recv(), Ok(group::Command::Join { .. })));
-        assert!(heard.try_recv().is_err());
+        assert!(matches!(command_receiver.try_recv(), Ok(group::Command::Join { .. })));
+        assert!(command_receiver.try_recv().is_err());
     }
 
     #[tokio::test]

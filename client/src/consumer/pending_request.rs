@@ -43,7 +43,7 @@ impl<Q, A> Default for PendingRequest<Q, A> {
 impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
     /// Sends the request unless it is already in flight, and waits for the response. If the caller
     /// stops waiting, it can call again.
-    pub(super) async fn answer<F>(
+    pub(super) async fn resolve<F>(
         &mut self,
         question: Q,
         send: impl FnOnce(Q) -> F,
@@ -58,10 +58,10 @@ impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
             (question, asking)
         };
         let (_, asking) = self.0.get_or_insert_with(begin);
-        let answer = asking.join_next().await;
+        let response = asking.join_next().await;
         self.0 = None;
         // The task ends without a response only if its runtime shuts down.
-        answer.and_then(Result::ok).unwrap_or(Err(Error::Closed))
+        response.and_then(Result::ok).unwrap_or(Err(Error::Closed))
     }
 }
 
@@ -79,14 +79,17 @@ mod tests {
         question: u8,
         calls: &mut u32,
     ) -> Option<u8> {
-        let answer = pending.answer(question, |question| {
+        let response = pending.resolve(question, |question| {
             *calls += 1;
             async move {
                 sleep(Duration::from_secs(1)).await;
                 Ok(question)
             }
         });
-        timeout(Duration::from_millis(100), answer).await.ok().map(|answer| answer.expect("it is"))
+        timeout(Duration::from_millis(100), response)
+            .await
+            .ok()
+            .map(|response| response.expect("it is"))
     }
 
     #[tokio::test(start_paused = true)]

@@ -130,7 +130,7 @@ impl Consumer {
         let wanted = self.subscribed.wanted().unwrap_or_else(|| self.assigned_topics());
         let cluster = self.cluster.clone();
         let fetch = |wanted| async move { cluster.refresh_or_move_on(wanted).await };
-        let view = match self.pending.view.answer(wanted, fetch).await {
+        let view = match self.pending.view.resolve(wanted, fetch).await {
             Ok(view) => view,
             Err(error) if error.is_retriable() && !joins => {
                 tracing::debug!(%error, "cannot refresh the metadata; using the cached metadata");

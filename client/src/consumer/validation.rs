@@ -94,7 +94,7 @@ impl Consumer {
         }
         let cluster = self.cluster.clone();
         let fetch = |wanted| async move { Ok(offsets::epoch_ends(&cluster, &wanted).await) };
-        let ends = self.pending.epochs.answer(unvalidated.clone(), fetch).await?;
+        let ends = self.pending.epochs.resolve(unvalidated.clone(), fetch).await?;
         for (of, end) in ends {
             let Some(request) = unvalidated.get(&of) else { continue };
             match end {
@@ -171,12 +171,12 @@ mod tests {
     #[test]
     fn reading_resumes_where_the_logs_diverge() {
         let end = |epoch, end| Some(EpochEnd { epoch: LeaderEpoch(epoch), end: Offset(end) });
-        for (answer, goes_on) in
+        for (response, goes_on) in
             [(end(3, 100), 100), (end(2, 90), 90), (end(3, 110), 110), (end(3, 500), 110)]
         {
             let (of, mut positions) = reader();
-            positions.apply_epoch_end(&of, answer, None).expect("the epoch is known");
-            assert_eq!(positions.offset(&of), Some(Offset(goes_on)), "{answer:?}");
+            positions.apply_epoch_end(&of, response, None).expect("the epoch is known");
+            assert_eq!(positions.offset(&of), Some(Offset(goes_on)), "{response:?}");
         }
     }
 

@@ -108,7 +108,7 @@ fn malformed_conditions_are_refused() {
 #[test]
 fn a_required_value_replaces_its_opposite() {
     let mut conditions = filter("a!=1 b~1").conditions;
-    conditions.require("a", true, "1").expect("there is room");
+    conditions.require("a", true, "1").expect("within the limit");
     assert_eq!(conditions.to_string(), "b~1 a=1");
 }
 
@@ -138,7 +138,7 @@ proptest! {
         let event = record(serde_json::json!({ &name: &value }).to_string());
         for is_equal in [true, false] {
             let mut conditions = Conditions::default();
-            conditions.require(&name, is_equal, &value).expect("there is room");
+            conditions.require(&name, is_equal, &value).expect("within the limit");
             prop_assert_eq!(filter(&conditions.to_string()).matches(&event), is_equal);
         }
     }

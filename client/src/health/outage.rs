@@ -273,7 +273,7 @@ pub fn broker_name(id: NodeId, address: &str, rack: Option<&str>) -> String {
 /// Says how to get a majority of the voters back. `noun` is the word for the nodes that are down.
 pub fn quorum_advice(noun: &str, voters: &[NodeId], down: &[NodeId]) -> String {
     const IF_LOST: &str =
-        "If the disks are lost for good, see `sapwood server recover-quorum --help`.";
+        "If the disks are lost permanently, see `sapwood server recover-quorum --help`.";
     if voters.is_empty() {
         return "Check that a majority of the controllers run and reach each other.".to_owned();
     }

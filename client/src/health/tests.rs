@@ -240,7 +240,7 @@ fn the_position_of_a_replay_is_named_once_and_not_for_deletion() {
 }
 
 #[test]
-fn a_group_is_judged_by_its_progress_and_its_losses() {
+fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
     let of = |backlog| coordinating([backlog]);
     let reading = || Backlog { stalled_ms: 0, ..stuck() };
     let new = || Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };

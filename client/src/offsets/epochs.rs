@@ -9,7 +9,7 @@ use protocol::messages::offset_for_leader_epoch_request::{
 use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 
 use crate::boxed;
-use crate::cluster::leaders::{Answers, call_leaders};
+use crate::cluster::leaders::{PartitionResults, call_leaders};
 use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -41,7 +41,7 @@ pub struct ReadEpoch {
 }
 
 /// The response for each partition.
-pub(crate) type EpochEnds = Answers<Option<EpochEnd>>;
+pub(crate) type EpochEnds = PartitionResults<Option<EpochEnd>>;
 
 /// Requests the end offsets of these epochs from all leaders concurrently, without retries.
 #[boxed]

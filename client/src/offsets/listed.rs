@@ -10,7 +10,7 @@ use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsets
 use protocol::messages::list_offsets_response::ListOffsetsPartitionResponse;
 use protocol::messages::{BrokerId, ListOffsetsRequest};
 
-use crate::cluster::leaders::{Answers, call_leaders_with_retries};
+use crate::cluster::leaders::{PartitionResults, call_leaders_with_retries};
 use crate::cluster::{Cluster, ConnectionType};
 use crate::error::Error;
 use crate::wire::by_topic;
@@ -69,7 +69,7 @@ async fn fetch_offsets(
     leader: NodeId,
     wanted: Vec<(TopicPartition, OffsetAt)>,
     isolation: Isolation,
-) -> Result<Answers<ListedOffset>, Error> {
+) -> Result<PartitionResults<ListedOffset>, Error> {
     let view = cluster.view();
     let partitions = wanted.iter().map(|(of, at)| {
         let epoch = view.partition(of).map_or(LeaderEpoch::NONE, |known| known.leader_epoch);

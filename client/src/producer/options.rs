@@ -28,8 +28,8 @@ pub struct ProducerOptions {
     pub in_flight_max: usize,
     /// The maximum size of a request (`max.request.size`). A single larger batch is sent alone.
     pub request_bytes: usize,
-    /// The size up to which a single record may exceed `request_bytes`. `max.request.size` resets
-    /// it.
+    /// The size up to which a single record may exceed `request_bytes`. Setting `max.request.size`
+    /// resets this to 0.
     pub record_bytes: usize,
     /// The time limit from `send` to the broker's response (`delivery.timeout.ms`).
     pub delivery_timeout: Duration,

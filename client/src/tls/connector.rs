@@ -15,7 +15,7 @@ use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use tokio_rustls::TlsConnector;
 
 use super::records::Records;
-use super::{Identity, ReadAhead, Trust, ends};
+use super::{Identity, ReadAhead, Trust, earliest_expiry};
 use crate::address::Address;
 use crate::platform::{Connector, Stream};
 
@@ -93,14 +93,14 @@ impl Connector for Tls {
             let Stream { reader, writer } = stream.await.ok()?;
             let secured =
                 connector.connect(host.ok()?, tokio::io::join(ReadAhead::of(reader), writer)).await;
-            ends(secured.ok()?.get_ref().1.peer_certificates()?)
+            earliest_expiry(secured.ok()?.get_ref().1.peer_certificates()?)
         }
         .boxed()
     }
 }
 
 /// Explains a TLS error to users. Returns `None` if the error has nothing to do with TLS.
-pub fn why(error: &io::Error) -> Option<String> {
+pub fn explain_error(error: &io::Error) -> Option<String> {
     error.get_ref()?.downcast_ref().map(explained)
 }
 

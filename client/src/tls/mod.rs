@@ -16,8 +16,8 @@ mod records;
 mod store;
 mod trust;
 
-pub use connector::{Tls, TlsOptions, check_host, why};
-pub use expiry::ends;
+pub use connector::{Tls, TlsOptions, check_host, explain_error};
+pub use expiry::earliest_expiry;
 pub(crate) use pem::{certificates_text, private_key_text};
 pub use read_ahead::ReadAhead;
 pub use records::poll_read_record;

@@ -12,7 +12,7 @@ const BACKUP_DELAY_MAX_MS: i64 = 15 * 60_000;
 
 /// The remedy for a broker that finds no backup of its cluster.
 pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, and that a folder is mounted and shared. For a new bucket, \
-                                      copy all objects of the old one; only if those are lost for good, run `sapwood cluster backups init`";
+                                      copy all objects of the old one; only if those are lost permanently, run `sapwood cluster backups init`";
 
 /// Returns the remedy for foreign backups. They are `unrelated` if this cluster was not restored
 /// from all of them.

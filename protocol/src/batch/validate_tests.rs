@@ -294,10 +294,10 @@ proptest! {
     fn a_walk_accepts_exactly_what_a_reader_reads(
         mut data in proptest::collection::vec(any::<u8>(), 0..120),
         count in 0i32..6,
-        honest in any::<bool>(),
+        is_correct in any::<bool>(),
         flip in any::<(usize, u8)>(),
     ) {
-        if honest {
+        if is_correct {
             // Begin with valid records, so that most of the damage is deep inside.
             data = good()[super::super::HEADER_LEN..].to_vec();
             let at = flip.0 % data.len();

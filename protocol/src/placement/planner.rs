@@ -227,8 +227,8 @@ impl Planner {
     pub(super) fn fits(&self, index: usize, node: usize) -> bool {
         let Node { broker, incoming, .. } = &self.nodes[node];
         let before = &self.partitions[index].before;
-        let has_room = broker.headroom.is_none_or(|headroom| incoming + before.bytes <= headroom);
-        broker.state == State::Open && (has_room || before.replicas.contains(&broker.id))
+        let has_space = broker.headroom.is_none_or(|headroom| incoming + before.bytes <= headroom);
+        broker.state == State::Open && (has_space || before.replicas.contains(&broker.id))
     }
 
     /// Moves one replica of a partition, and keeps its position in the list.

@@ -3,7 +3,7 @@
 //!
 //! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a
 //! count would otherwise become less even. So traffic only chooses among layouts that meet the
-//! other goals, and those never undo its choice when the traffic fades or is unknown.
+//! other goals, and those never undo its choice when the traffic drops or is unknown.
 
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;

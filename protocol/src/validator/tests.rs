@@ -59,8 +59,8 @@ fn every_api_has_schemas_with_the_same_flexible_version() {
 
 #[test]
 fn generated_bodies_round_trip() {
-    struct ThereAndBack(Random);
-    impl Visit for ThereAndBack {
+    struct RoundTrip(Random);
+    impl Visit for RoundTrip {
         fn body<B: ApiBody + std::fmt::Debug>(&mut self, version: i16, schema: &'static Schema) {
             for _ in 0..4 {
                 let sample = body(schema, version, Shape::Plain, &mut self.0);
@@ -81,7 +81,7 @@ fn generated_bodies_round_trip() {
             }
         }
     }
-    visit_all(&mut ThereAndBack(Random(1)));
+    visit_all(&mut RoundTrip(Random(1)));
 }
 
 #[test]
@@ -181,9 +181,9 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
             for count in [1u8, 2, 8, 40, 100, 127] {
                 for zeros in [0, 20, 200, 2000] {
                     for at in 0..8 {
-                        let mut thin = vec![0; at + 1 + zeros];
-                        thin[at] = count;
-                        self.decode::<B>(version, thin);
+                        let mut minimal = vec![0; at + 1 + zeros];
+                        minimal[at] = count;
+                        self.decode::<B>(version, minimal);
                     }
                 }
             }
@@ -249,10 +249,10 @@ fn the_metadata_request_that_asks_for_150_gigabytes_is_refused() {
 #[test]
 fn a_count_that_needs_too_much_memory_is_rejected() {
     // OffsetFetch 8, filled with about 1,000 empty groups of three bytes each.
-    let mut thin = vec![0; 3000];
-    thin[0] = 0xe7;
-    thin[1] = 0x07;
-    let error = check(ApiKey::OffsetFetch, 8, &thin).expect_err("1,000 empty groups");
+    let mut minimal = vec![0; 3000];
+    minimal[0] = 0xe7;
+    minimal[1] = 0x07;
+    let error = check(ApiKey::OffsetFetch, 8, &minimal).expect_err("1,000 empty groups");
     assert_eq!(error.problem, ValidationProblem::TooExpensive);
 }
 
@@ -305,9 +305,9 @@ fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
             let what = format!("{:?} {version}", B::KEY);
             let sample = body(schema, version, Shape::Plain, &mut self.0);
             // Numbers and lengths in a sample are at most 100, so every greater byte is a letter.
-            let spoil = |byte: u8| if byte > b'd' { 0xff } else { byte };
-            let spoilt: Vec<u8> = sample.iter().copied().map(spoil).collect();
-            let replaced = replace_text(B::KEY, version, &spoilt);
+            let corrupt = |byte: u8| if byte > b'd' { 0xff } else { byte };
+            let corrupted: Vec<u8> = sample.iter().copied().map(corrupt).collect();
+            let replaced = replace_text(B::KEY, version, &corrupted);
             let mut replaced = Bytes::from(replaced.unwrap_or_else(|e| panic!("{what}: {e}")));
             assert_eq!(checked::<B>(version, &replaced), Ok(()), "{what}");
             B::read(&mut replaced, version).unwrap_or_else(|error| panic!("{what}: {error}"));

@@ -82,13 +82,13 @@ impl DirtyRange {
         let age = |timestamp: TimestampMs| now.get().saturating_sub(timestamp.get());
 
         // Only whole segments are compacted, so the range ends before the first one that is too
-        // young, or that contains the last stable offset.
+        // recent, or that contains the last stable offset.
         let mut up_to = end;
         for segment in segments {
-            let is_young = policy.lag_ms_min > 0
+            let is_within_min_lag = policy.lag_ms_min > 0
                 && segment.end > from
                 && age(segment.largest_timestamp) < policy.lag_ms_min;
-            if is_young || segment.end > last_stable {
+            if is_within_min_lag || segment.end > last_stable {
                 up_to = segment.base;
                 break;
             }
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_dirty_part_excludes_young_and_undecided_records() {
+    fn the_dirty_part_excludes_recent_and_undecided_records() {
         let whole = dirty_range(10, 40, 9000, &POLICY);
         assert_eq!((whole.from, whole.up_to), (Offset(10), Offset(40)));
         assert_eq!((whole.clean_bytes, whole.dirty_bytes), (100, 900));

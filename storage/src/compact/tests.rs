@@ -512,7 +512,7 @@ fn item() -> impl Strategy<Value = LogItem> {
     ]
 }
 
-/// Drops the pieces that a broker would reject: plain records within a transaction, and markers
+/// Drops the items that a broker would reject: plain records within a transaction, and markers
 /// outside a transaction.
 fn legal(items: Vec<LogItem>) -> Vec<LogItem> {
     let mut open = [false; 3];

@@ -43,7 +43,7 @@ pub enum SiblingsError {
     /// A log dir is missing.
     #[error(
         "the log dir that was last at {} (directory.id={id}) is missing, and without it its \
-         partitions would start empty. Mount it, and add it to log.dirs. If it is lost for good, \
+         partitions would start empty. Mount it, and add it to log.dirs. If it is lost permanently, \
          set log.dirs.lost={id} to start without its data{}",
         last_path,
         if *had_metadata { HAD_METADATA } else { "" }
@@ -71,7 +71,7 @@ pub enum SiblingsError {
     #[error(
         "the metadata log that was last in {last_path} is missing: without it no topic is known, \
          and all partitions would be set aside. Mount that directory, or set metadata.log.dir to \
-         its new location. If it is lost for good, {}",
+         its new location. If it is lost permanently, {}",
         without_metadata(*id)
     )]
     NoMetadata {

@@ -49,19 +49,19 @@ pub enum AnyMap {
 
 /// Evaluates an expression for either variant.
 macro_rules! either {
-    ($any:expr, $inner:ident => $answer:expr) => {
+    ($any:expr, $inner:ident => $body:expr) => {
         match $any {
-            Self::Os($inner) => $answer,
-            Self::Mem($inner) => $answer,
+            Self::Os($inner) => $body,
+            Self::Mem($inner) => $body,
         }
     };
 }
 
 /// Like `either`, for an expression that a disk can block.
 macro_rules! call {
-    ($any:expr, $inner:ident => $answer:expr) => {{
+    ($any:expr, $inner:ident => $body:expr) => {{
         let _call = Call::begin();
-        either!($any, $inner => $answer)
+        either!($any, $inner => $body)
     }};
 }
 

@@ -184,7 +184,7 @@ mod tests {
     use crate::journal::Extent;
 
     #[test]
-    fn all_logs_get_their_turn_within_a_cycle_after_the_appends_end() {
+    fn all_logs_are_synced_within_a_cycle_after_the_appends_end() {
         let segment = Arc::new(
             MemDisk::new()
                 .any()

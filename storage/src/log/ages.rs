@@ -1,7 +1,7 @@
 //! The ages and sizes of the parts of a log, for retention and for the lag of consumers.
 //!
-//! As in Kafka, a segment is as young as its largest timestamp (KIP-33). The time of its file
-//! counts only if its records have none.
+//! As in Kafka, the age of a segment follows from its largest timestamp (KIP-33). The time of
+//! its file counts only if its records have none.
 
 use std::collections::BTreeMap;
 use std::io;

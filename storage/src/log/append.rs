@@ -193,7 +193,7 @@ impl Log {
     /// Returns the time before which [`Self::roll_if_due`] does nothing, or `None` if it waits for
     /// a record.
     pub fn next_roll(&self) -> Option<TimestampMs> {
-        self.active_since.map(|since| self.config.young_until(since))
+        self.active_since.map(|since| self.config.roll_deadline(since))
     }
 
     /// Rolls if the disk has space for a new segment, and returns whether it did. Otherwise the

@@ -110,7 +110,7 @@ impl Segments {
 
     /// Returns the number of the first sealed segment with the largest timestamp of them all,
     /// unless one of them cannot be read. This blocks.
-    pub(super) fn youngest_sealed(&self) -> Option<usize> {
+    pub(super) fn sealed_with_largest_timestamp(&self) -> Option<usize> {
         if self.first_reaching(TimestampMs(i64::MAX)) < self.newest() {
             return None;
         }

@@ -83,11 +83,11 @@ impl LogConfig {
 
     /// Returns whether a segment that began at `began` is old enough to be rolled.
     pub(super) fn is_old(&self, began: TimestampMs, now: TimestampMs) -> bool {
-        now > self.young_until(began)
+        now > self.roll_deadline(began)
     }
 
-    /// Returns the last time at which such a segment is too young for that.
-    pub(super) fn young_until(&self, began: TimestampMs) -> TimestampMs {
+    /// Returns the last time at which such a segment is not old enough.
+    pub(super) fn roll_deadline(&self, began: TimestampMs) -> TimestampMs {
         TimestampMs(began.get().saturating_add(self.segment_ms.saturating_sub(self.roll_jitter_ms)))
     }
 }

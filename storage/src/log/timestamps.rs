@@ -77,8 +77,8 @@ impl TimestampSearch {
         let segments = &self.segments;
         // The newest record of a segment that begins before the log may have been deleted.
         let is_whole = |number: &usize| segments.view(*number).segment.base() >= self.start;
-        let candidates = match segments.youngest_sealed().filter(is_whole) {
-            Some(youngest) => youngest..youngest + 1,
+        let candidates = match segments.sealed_with_largest_timestamp().filter(is_whole) {
+            Some(number) => number..number + 1,
             None => segments.number_of(self.start)..segments.newest(),
         };
         let mut largest = None;

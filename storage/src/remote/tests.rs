@@ -159,7 +159,7 @@ fn a_range_has_whole_batches_from_shortly_before_the_wanted_one() {
         let wanted = &batches[(from as usize - 99) / 2];
         let block = read(Offset(from), 0);
         assert!(block.contains(wanted) && block.len() <= 7, "from {from}");
-        let found = index.first_reaching(TimestampMs(10 * from)).expect("a record is that young");
+        let found = index.first_reaching(TimestampMs(10 * from)).expect("a record is that recent");
         assert_eq!(read(found, 0), block, "from {from}");
     }
     assert_eq!(read(Offset(100), 100_000), batches[..14]);

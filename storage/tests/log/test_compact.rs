@@ -108,7 +108,7 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
 
 /// Skipping the batch could let one of its values outlive a later tombstone.
 #[test]
-fn a_batch_that_is_too_large_to_decompress_ends_the_round_and_loses_nothing() {
+fn a_batch_that_is_too_large_to_decompress_ends_the_pass_and_loses_nothing() {
     let disk = MemDisk::new();
     let mut log = open(&disk.any(), config());
     let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
@@ -227,19 +227,19 @@ fn compaction_does_not_change_the_start_of_an_epoch() {
 }
 
 #[test]
-fn an_interrupted_round_is_completed_by_the_next_one() {
+fn an_interrupted_pass_is_completed_by_the_next_one() {
     let disk = MemDisk::new();
     let mut log = written(open(&disk.any(), config()), 3, 100);
     let before = last_of_each(&log).0;
     for batches in [0, 3, 110, 150] {
         let calls = Cell::new(0);
-        let pace = |_| {
+        let throttle = |_| {
             calls.set(calls.get() + 1);
             if calls.get() > batches { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let compaction = log.compaction(log.end_offset());
         let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
-        let ended = compaction.run(dirty_range, NOW, RULES, ThrottleFn::new(&pace), |swap| {
+        let ended = compaction.run(dirty_range, NOW, RULES, ThrottleFn::new(&throttle), |swap| {
             let removal = log.swap_in(swap).expect("no fault");
             assert!(removal.is_some(), "no segment has changed");
             ControlFlow::Continue(())

@@ -184,7 +184,7 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     living.sync_dir(root).expect("the next process can sync");
     let seen = disk.changes();
     for dead in [&dead, &dead.clone(), &dead.for_current_process()] {
-        let answers = [
+        let results = [
             dead.open(path, OpenMode::Read).map(drop),
             dead.open(other, OpenMode::Create).map(drop),
             dead.create_dir(other),
@@ -199,8 +199,8 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
             file.set_len(0),
             file.sync(),
         ];
-        for answer in answers {
-            assert_eq!(answer.expect_err("dead").to_string(), "the power is off");
+        for result in results {
+            assert_eq!(result.expect_err("dead").to_string(), "the power is off");
         }
         assert_eq!(
             dead.take_elapsed(),

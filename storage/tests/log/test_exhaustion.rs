@@ -73,7 +73,7 @@ fn a_flush_without_file_descriptors_can_be_retried() {
 
 /// Regression: a topic that was deleted on disks without inodes had no leader after its undelete.
 #[test]
-fn a_log_that_has_no_room_to_close_keeps_its_records_through_a_power_cut() {
+fn a_log_that_has_no_free_space_to_close_keeps_its_records_through_a_power_cut() {
     for seed in 0..20 {
         let disk = mem_disk();
         let mut log = open(&disk.any(), small());
@@ -111,7 +111,7 @@ fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
 /// All records of the newest segment were too old, so a new one had to be created. There was no
 /// space for it, which used to end the retention pass before anything was deleted.
 #[test]
-fn a_full_disk_does_not_keep_retention_from_making_room() {
+fn a_full_disk_does_not_keep_retention_from_freeing_space() {
     let disk = mem_disk();
     let mut log = written(&disk, small(), 7);
     disk.inject(Fault::Name, 1);

@@ -69,7 +69,7 @@ fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
 /// A start used to skip the batches that only the offset index covered. Retention then took the
 /// segment for older than it was.
 #[test]
-fn the_youngest_record_is_found_after_any_stop() {
+fn the_largest_timestamp_is_found_after_any_stop() {
     let config = LogConfig { index_interval_bytes: 50, ..LogConfig::default() };
     for seed in 0..100 {
         let is_clean = seed % 2 == 0;
@@ -160,8 +160,8 @@ fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     for _ in 0..4 {
         append(&mut log, batch(&[0], 10)).expect("appended");
     }
-    let youngest = log.max_timestamp_offset().run().expect("searched").expect("a timestamp");
-    assert_eq!(youngest.offset, Offset(1099));
+    let latest = log.max_timestamp_offset().run().expect("searched").expect("a timestamp");
+    assert_eq!(latest.offset, Offset(1099));
 }
 
 /// After a power cut, unsynced parts of an index may be zeros. These used to be read as an entry

@@ -192,7 +192,7 @@ fn an_error_at_any_point_of_a_move_loses_nothing() {
 }
 
 #[test]
-fn a_log_stays_in_service_if_its_dir_has_no_room_for_the_new_name() {
+fn a_log_stays_in_service_if_its_dir_has_no_free_space_for_the_new_name() {
     let disk = MemDisk::new();
     let [a, b] = log_dirs(&disk);
     let mut log = log_with_transactions(&a);

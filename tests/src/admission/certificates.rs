@@ -17,7 +17,7 @@ type Trait = fn(&mut CertificateParams);
 /// Each certificate with its issuer and its properties. An issuer comes before those that it signs.
 const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("root", None, &[authority]),
-    ("stranger", None, &[authority]),
+    ("unknown-root", None, &[authority]),
     ("old-root", None, &[authority, expired]),
     ("short-root", None, &[|it| it.is_ca = IsCa::Ca(BasicConstraints::Constrained(0))]),
     ("signless-root", None, &[authority, only_for_handshakes]),
@@ -62,7 +62,7 @@ const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
     ("of-policy-middle", Some("policy-middle"), &[]),
     ("of-explicit-middle", Some("explicit-middle"), &[]),
     ("of-crl-middle", Some("crl-middle"), &[]),
-    ("of-stranger", Some("stranger"), &[]),
+    ("of-unknown-root", Some("unknown-root"), &[]),
     ("of-old-root", Some("old-root"), &[]),
     ("of-signless-root", Some("signless-root"), &[]),
     ("of-middle", Some("middle"), &[]),
@@ -152,10 +152,10 @@ pub(super) fn create() -> BTreeMap<&'static str, Peer> {
             "unchained" => peer.chain.truncate(1),
             "disordered" => {
                 peer.chain.swap(1, 2);
-                peer.chain.insert(1, peers["stranger"].certificate.der().clone());
+                peer.chain.insert(1, peers["unknown-root"].certificate.der().clone());
             }
             "disguised" => peer.disguise_issuer(),
-            "overlong" => peer.chain.resize(11, peers["stranger"].certificate.der().clone()),
+            "overlong" => peer.chain.resize(11, peers["unknown-root"].certificate.der().clone()),
             "forged" | "forged-version-1" => peer.damage_signature(),
             _ => {}
         }

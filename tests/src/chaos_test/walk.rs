@@ -112,7 +112,7 @@ fn begin(fault: Fault, victim: Host, lab: &mut Lab) {
         }
         Fault::FullDisk => machine(lab, victim).disk.fill(0),
         Fault::HangingDisk => machine(lab, victim).disk.hang(),
-        Fault::NarrowLink => lab.network.narrow(victim, Some(500)),
+        Fault::NarrowLink => lab.network.limit_bandwidth(victim, Some(500)),
     };
     begun.unwrap_or_else(|error| panic!("{fault:?} {victim:?}: {error:#}"));
 }
@@ -132,7 +132,7 @@ fn end(fault: Fault, victim: Host, lab: &mut Lab) {
         }
         Fault::FullDisk => machine(lab, victim).disk.free_space(),
         Fault::HangingDisk => machine(lab, victim).disk.resume(),
-        Fault::NarrowLink => lab.network.narrow(victim, None),
+        Fault::NarrowLink => lab.network.limit_bandwidth(victim, None),
     };
     ended.unwrap_or_else(|error| panic!("after {fault:?} {victim:?}: {error:#}"));
 }

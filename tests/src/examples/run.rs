@@ -3,7 +3,7 @@
 use super::page::Example;
 use crate::peers::debian::Root;
 use crate::peers::{install, maven, node_modules, python_packages};
-use crate::process::{binary, ran, remove_inherited_settings, workspace};
+use crate::process::{binary, remove_inherited_settings, run_checked, workspace};
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
 use std::net::SocketAddr;
@@ -60,7 +60,7 @@ impl Runner {
             "check-config" => self.check_config(&text)?,
             other => bail!("unknown way to run an example: {other}"),
         };
-        ran(kind, command.current_dir(self.dir.path()), LIMIT)
+        run_checked(kind, command.current_dir(self.dir.path()), LIMIT)
     }
 
     /// Replaces the documented broker address with that of the broker under test.
@@ -137,8 +137,12 @@ impl Runner {
             fs::write(dir.join("main.go"), text)?;
             let mut go = Command::new("go");
             go.current_dir(dir).env("GOTOOLCHAIN", "local").env("CGO_ENABLED", "0");
-            ran("go build", go.args(["build", "-mod=mod", "-o", "example", "."]), BUILD_LIMIT)
-                .map(drop)
+            run_checked(
+                "go build",
+                go.args(["build", "-mod=mod", "-o", "example", "."]),
+                BUILD_LIMIT,
+            )
+            .map(drop)
         })?;
         Ok(Command::new(peer.join("example")))
     }
@@ -157,7 +161,7 @@ impl Runner {
             fs::write(here.join("src/main.rs"), text)?;
             let mut cargo = Command::new(env!("CARGO"));
             cargo.current_dir(here).args(["build", "--quiet", "--locked", "--target-dir"]);
-            ran("cargo build", cargo.arg(dir), BUILD_LIMIT).map(drop)
+            run_checked("cargo build", cargo.arg(dir), BUILD_LIMIT).map(drop)
         })?;
         Ok(Command::new(peer.join("debug/example")))
     }

@@ -138,25 +138,23 @@ impl Tenant {
     }
 
     /// Attacks on this many connections, which never read, until the time is over and each API and
-    /// route has had its turn.
+    /// route has been attacked.
     pub fn flood(&mut self, connections: usize, time: Duration) {
         let attacks = self.attacks();
         let began = wait::now();
         let mut write_only_connections = VecDeque::new();
-        for round in 0.. {
+        for iteration in 0.. {
             for (number, attacks) in attacks.iter().enumerate() {
-                if round > 0 && began.elapsed() > time {
+                if iteration > 0 && began.elapsed() > time {
                     return;
                 }
                 if write_only_connections.len() == connections {
                     write_only_connections.pop_front();
                 }
-                write_only_connections.push_back(
-                    self.next_write_only_connection(
-                        &attacks[round % attacks.len()],
-                        round + number,
-                    ),
-                );
+                write_only_connections.push_back(self.next_write_only_connection(
+                    &attacks[iteration % attacks.len()],
+                    iteration + number,
+                ));
                 write_only_connections.iter_mut().for_each(WriteOnlyConnection::push);
                 wait::pause(Duration::from_millis(20));
             }
@@ -165,11 +163,11 @@ impl Tenant {
 
     /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers,
     /// and each abandons some state.
-    fn next_write_only_connection(&mut self, attack: &Attack, turn: usize) -> WriteOnlyConnection {
-        let limit = LIMITS[turn % LIMITS.len()];
+    fn next_write_only_connection(&mut self, attack: &Attack, index: usize) -> WriteOnlyConnection {
+        let limit = LIMITS[index % LIMITS.len()];
         let requests: Vec<_> =
             (0..(20_000 / limit).max(1)).map(|_| self.encode(attack, limit)).collect();
-        let wait = if turn.is_multiple_of(3) { Duration::from_secs(20) } else { Duration::ZERO };
+        let wait = if index.is_multiple_of(3) { Duration::from_secs(20) } else { Duration::ZERO };
         self.write_only_connection(attack, requests.concat(), wait)
     }
 

@@ -2,7 +2,7 @@
 //! processes and network, so its services can use their usual ports.
 
 use super::CleanRoot;
-use crate::process::{Cgroup, Child, ran, wait};
+use crate::process::{Cgroup, Child, run_checked, wait};
 use anyhow::{Context, Result};
 use std::env::consts::ARCH;
 use std::fs;
@@ -88,7 +88,7 @@ impl Machine {
     pub fn copy(&self, source: &Path, path: &str) {
         let mut copy = Command::new("cp");
         copy.args(["--recursive", "--dereference"]).arg(source).arg(self.root.path(path));
-        ran("cp", &mut copy, LIMIT).unwrap_or_else(|error| panic!("{error:#}"));
+        run_checked("cp", &mut copy, LIMIT).unwrap_or_else(|error| panic!("{error:#}"));
     }
 
     /// Runs a shell script as root, and returns its output.
@@ -108,7 +108,7 @@ impl Machine {
         ]);
         // systemd replaces variables in the command line, and `$$` with `$`.
         command.args(["--uid=root", "sh", "-ec", &script.replace('$', "$$")]);
-        ran("a shell on the machine", &mut command, LIMIT)
+        run_checked("a shell on the machine", &mut command, LIMIT)
     }
 
     /// Like [`Machine::try_sh`], but panics if the script fails.

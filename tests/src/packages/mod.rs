@@ -8,7 +8,7 @@ pub use tools::{foreign_program, release_command};
 
 use crate::peers::debian::Root;
 use crate::peers::install;
-use crate::process::{binary, ran, workspace};
+use crate::process::{binary, run_checked, workspace};
 use anyhow::{Context, Result};
 use std::env::consts::ARCH;
 use std::path::{Path, PathBuf};
@@ -47,14 +47,14 @@ impl Packages {
         let dir = TempDir::new().context("a directory for packages")?;
         let mut build = Command::new(workspace().join("packaging/build"));
         build.env("OUT", dir.path()).env("VERSION", version).env("BINARY", binary);
-        ran("packaging/build", build.env("COMPRESSION", "fast").arg("deb"), LIMIT)?;
+        run_checked("packaging/build", build.env("COMPRESSION", "fast").arg("deb"), LIMIT)?;
         Ok(Self { dir, version })
     }
 
     /// The path of the Debian package.
     pub fn deb(&self) -> Result<PathBuf> {
         let mut dpkg = Command::new("dpkg");
-        let arch = ran("dpkg", dpkg.arg("--print-architecture"), LIMIT)?;
+        let arch = run_checked("dpkg", dpkg.arg("--print-architecture"), LIMIT)?;
         Ok(self.dir.path().join(format!("sapwood_{}_{}.deb", self.version, arch.trim())))
     }
 
@@ -62,7 +62,7 @@ impl Packages {
     pub fn rpm(&self) -> Result<PathBuf> {
         let mut build = tools::with_rpmbuild(workspace().join("packaging/build"))?;
         build.env("OUT", self.dir.path()).env("VERSION", self.version).env("COMPRESSION", "fast");
-        ran("packaging/build", build.arg("rpm"), LIMIT)?;
+        run_checked("packaging/build", build.arg("rpm"), LIMIT)?;
         Ok(self.dir.path().join(format!("sapwood-{}-1.{ARCH}.rpm", self.version)))
     }
 
@@ -70,14 +70,14 @@ impl Packages {
     /// path.
     pub fn image(&self) -> Result<PathBuf> {
         let mut build = Command::new(workspace().join("packaging/build"));
-        ran("packaging/build", build.env("OUT", self.dir.path()).arg("image"), LIMIT)?;
+        run_checked("packaging/build", build.env("OUT", self.dir.path()).arg("image"), LIMIT)?;
         Ok(self.dir.path().join("image"))
     }
 
     /// The files of the Debian package, sorted by path.
     pub fn files(&self) -> Result<Vec<Packed>> {
         let mut dpkg = Command::new("dpkg-deb");
-        let listing = ran("dpkg-deb", dpkg.arg("--contents").arg(self.deb()?), LIMIT)?;
+        let listing = run_checked("dpkg-deb", dpkg.arg("--contents").arg(self.deb()?), LIMIT)?;
         let packed = |line: &str| {
             let fields: Vec<&str> = line.split_whitespace().collect();
             let mode = fields.first()?;
@@ -94,7 +94,8 @@ impl Packages {
     /// Returns a field of the Debian package's control file.
     pub fn field(&self, name: &str) -> Result<String> {
         let mut dpkg = Command::new("dpkg-deb");
-        let output = ran("dpkg-deb", dpkg.arg("--field").arg(self.deb()?).arg(name), LIMIT)?;
+        let output =
+            run_checked("dpkg-deb", dpkg.arg("--field").arg(self.deb()?).arg(name), LIMIT)?;
         Ok(output.trim().to_owned())
     }
 
@@ -102,7 +103,7 @@ impl Packages {
     pub fn unpacked(&self) -> Result<PathBuf> {
         let root = self.dir.path().join("unpacked");
         let mut dpkg = Command::new("dpkg-deb");
-        ran("dpkg-deb", dpkg.arg("--raw-extract").arg(self.deb()?).arg(&root), LIMIT)?;
+        run_checked("dpkg-deb", dpkg.arg("--raw-extract").arg(self.deb()?).arg(&root), LIMIT)?;
         Ok(root)
     }
 }
@@ -114,7 +115,7 @@ pub fn static_binary() -> Result<PathBuf> {
         return Ok(path.into());
     }
     let mut build = Command::new(workspace().join("packaging/static-binary"));
-    let output = ran("packaging/static-binary", &mut build, LIMIT)?;
+    let output = run_checked("packaging/static-binary", &mut build, LIMIT)?;
     let path = output.lines().last().context("no path of the binary")?;
     Ok(path.into())
 }
@@ -134,7 +135,7 @@ impl CleanRoot {
 
     /// Creates a root with additional packages. They are installed once, as the peer `name`.
     fn make(name: &str, packages: &[&str]) -> Result<Self> {
-        let user = ran("id", Command::new("id").arg("-u"), LIMIT)?;
+        let user = run_checked("id", Command::new("id").arg("-u"), LIMIT)?;
         anyhow::ensure!(user.trim() == "0", "this test needs root");
         let recipe = format!("bookworm minbase {}", packages.join(" "));
         let pristine = install::once(name, &recipe, |dir| bootstrap(dir, packages))?;
@@ -142,7 +143,11 @@ impl CleanRoot {
         let root = dir.path().join("root");
         let mut copy = Command::new("cp");
         let pristine = pristine.join("root");
-        ran("cp", copy.args(["--archive", "--reflink=auto"]).arg(pristine).arg(&root), LIMIT)?;
+        run_checked(
+            "cp",
+            copy.args(["--archive", "--reflink=auto"]).arg(pristine).arg(&root),
+            LIMIT,
+        )?;
         Ok(Self { _dir: dir, root })
     }
 
@@ -165,7 +170,7 @@ impl CleanRoot {
 
     /// Runs a shell line in this root, and returns its output.
     pub fn sh(&self, line: &str) -> Result<String> {
-        ran("a shell in the clean root", self.command("sh").args(["-ec", line]), LIMIT)
+        run_checked("a shell in the clean root", self.command("sh").args(["-ec", line]), LIMIT)
     }
 }
 
@@ -176,5 +181,5 @@ fn bootstrap(dir: &Path, packages: &[&str]) -> Result<()> {
     command.env("DEBOOTSTRAP_DIR", tool.path("usr/share/debootstrap"));
     command.args((!packages.is_empty()).then(|| format!("--include={}", packages.join(","))));
     command.args(["--variant=minbase", "bookworm"]).arg(dir.join("root"));
-    ran("debootstrap", &mut command, LIMIT).map(drop)
+    run_checked("debootstrap", &mut command, LIMIT).map(drop)
 }

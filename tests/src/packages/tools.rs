@@ -3,7 +3,7 @@
 use super::LIMIT;
 use crate::peers::debian::Root;
 use crate::peers::helm;
-use crate::process::{ran, workspace};
+use crate::process::{run_checked, workspace};
 use anyhow::Result;
 use std::env::consts::ARCH;
 use std::path::{Path, PathBuf};
@@ -50,7 +50,7 @@ pub fn foreign_program(dir: &Path) -> Result<PathBuf> {
         "printf '.globl _start\\n_start: nop\\n' | {FOREIGN}-linux-gnu-as -g && {FOREIGN}-linux-gnu-ld a.out -o foreign"
     );
     let mut shell = with_tools("sh".into(), &[binutils()?], &[])?;
-    ran("as and ld", shell.current_dir(dir).args(["-ec", &script]), LIMIT)?;
+    run_checked("as and ld", shell.current_dir(dir).args(["-ec", &script]), LIMIT)?;
     Ok(dir.join("foreign"))
 }
 

@@ -2,7 +2,7 @@
 //! suite is first run against it.
 
 use super::commands;
-use crate::process::{Child, Properties, ran, wait};
+use crate::process::{Child, Properties, run_checked, wait};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -41,7 +41,7 @@ pub fn tool(class: &str) -> Result<Command> {
 
 /// Runs a tool that must succeed, and returns its output.
 pub fn run_tool(class: &str, arguments: &[&str]) -> Result<String> {
-    ran(class, tool(class)?.args(arguments), TOOL_LIMIT)
+    run_checked(class, tool(class)?.args(arguments), TOOL_LIMIT)
 }
 
 /// A running Apache Kafka in combined mode.

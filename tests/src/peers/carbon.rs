@@ -2,7 +2,7 @@
 //! ones.
 
 use super::debian::Root;
-use crate::process::{Child, free_port, ran, wait};
+use crate::process::{Child, free_port, run_checked, wait};
 use anyhow::{Result, ensure};
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -89,7 +89,7 @@ impl Carbon {
             return Ok(Vec::new());
         }
         let mut fetch = python(&self.root, "usr/bin/whisper-fetch");
-        let output = ran("whisper-fetch", fetch.arg(file).arg("--drop=nulls"), LIMIT)?;
+        let output = run_checked("whisper-fetch", fetch.arg(file).arg("--drop=nulls"), LIMIT)?;
         let values = output.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok());
         Ok(values.collect())
     }

@@ -2,7 +2,7 @@
 //! language.
 
 use super::install;
-use crate::process::{ran, workspace};
+use crate::process::{run_checked, workspace};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -21,7 +21,7 @@ pub fn python_packages(name: &str, packages: &[&str]) -> Result<PathBuf> {
         pip.args(["-m", "pip", "install", "--quiet", "--no-cache-dir", "--target"])
             .arg(dir)
             .args(packages);
-        ran("pip install", &mut pip, LIMIT).map(drop)
+        run_checked("pip install", &mut pip, LIMIT).map(drop)
     })
 }
 
@@ -43,7 +43,7 @@ pub(super) fn npm_install(dir: &Path, packages: &[&str]) -> Result<()> {
         "--ignore-scripts",
         "--prefix",
     ]);
-    ran("npm install", npm.arg(dir).args(packages), LIMIT).map(drop)
+    run_checked("npm install", npm.arg(dir).args(packages), LIMIT).map(drop)
 }
 
 /// Returns a directory with the jars of these artifacts (`group:artifact:version`, optionally with
@@ -78,7 +78,7 @@ fn run_maven(dir: &Path, project: &str, goal: &str) -> Result<()> {
     let options = env::var("MAVEN_OPTS").unwrap_or_default();
     mvn.env("MAVEN_OPTS", format!("-XX:TieredStopAtLevel=1 {options}"));
     mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&pom).arg(format!("dependency:{goal}"));
-    ran("mvn", mvn.arg(format!("-DoutputDirectory={}", dir.display())), LIMIT).map(drop)
+    run_checked("mvn", mvn.arg(format!("-DoutputDirectory={}", dir.display())), LIMIT).map(drop)
 }
 
 fn element(tag: &str, artifact: &str) -> String {
@@ -93,8 +93,12 @@ pub fn go_program(source: &str) -> Result<PathBuf> {
     let dir = install::always(&format!("go-{source}"), |dir| {
         let mut go = Command::new("go");
         go.current_dir(sources(source)).env("GOTOOLCHAIN", "local").env("CGO_ENABLED", "0");
-        ran("go build", go.args(["build", "-trimpath", "-o"]).arg(dir.join("peer")).arg("."), LIMIT)
-            .map(drop)
+        run_checked(
+            "go build",
+            go.args(["build", "-trimpath", "-o"]).arg(dir.join("peer")).arg("."),
+            LIMIT,
+        )
+        .map(drop)
     })?;
     Ok(dir.join("peer"))
 }
@@ -107,7 +111,7 @@ pub fn rust_program(source: &str) -> Result<PathBuf> {
             .current_dir(sources(source))
             .args(["build", "--quiet", "--locked", "--target-dir"])
             .arg(dir);
-        ran("cargo build", &mut cargo, LIMIT).map(drop)
+        run_checked("cargo build", &mut cargo, LIMIT).map(drop)
     })?;
     Ok(dir.join("debug").join("peer"))
 }
@@ -129,7 +133,7 @@ pub fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Resul
             .args(["-J-XX:TieredStopAtLevel=1", "-Xlint:-options", "--release", "17", "-cp"])
             .arg(format!("{}/*", jars.display()));
         javac.arg("-sourcepath").arg(&source).arg("-d").arg(dir);
-        ran("javac", javac.arg(source.join(format!("{class}.java"))), LIMIT).map(drop)
+        run_checked("javac", javac.arg(source.join(format!("{class}.java"))), LIMIT).map(drop)
     })?;
     Ok(format!("{}:{}/*", classes.display(), jars.display()))
 }

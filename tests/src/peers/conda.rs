@@ -1,7 +1,7 @@
 //! Programs from conda-forge, installed into cargo's target directory by `micromamba`.
 
 use super::install;
-use crate::process::ran;
+use crate::process::run_checked;
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -16,7 +16,7 @@ pub fn environment(name: &str, packages: &[&str]) -> Result<PathBuf> {
         let mut micromamba = Command::new("micromamba");
         micromamba.args(["create", "--yes", "--quiet", "--override-channels"]);
         micromamba.args(["--channel", "conda-forge", "--prefix"]).arg(dir.join("environment"));
-        let created = ran("micromamba create", micromamba.args(packages), LIMIT);
+        let created = run_checked("micromamba create", micromamba.args(packages), LIMIT);
         created.map(drop).context("this test needs micromamba (https://mamba.readthedocs.io)")
     };
     Ok(install::once(name, &packages.join(" "), create)?.join("environment"))

@@ -41,7 +41,8 @@ impl Connect {
         fs::write(&file, [settings, &[&listener]].concat().join("\n")).context("the settings")?;
         let mut child = self.start(name, "cli.ConnectDistributed", &file)?;
         wait::until("a worker to serve", START_LIMIT, || {
-            let serves = http::get(address, "/connectors").is_ok_and(|answer| answer.status == 200);
+            let serves =
+                http::get(address, "/connectors").is_ok_and(|response| response.status == 200);
             (serves || child.ended().is_some()).then_some(())
         })?;
         ensure!(child.ended().is_none(), "{}", child.output_tail());
@@ -74,8 +75,8 @@ impl Worker {
     /// Creates a connector with this configuration (JSON), or changes its configuration.
     pub fn configure(&self, connector: &str, configuration: &str) -> Result<()> {
         let path = format!("/connectors/{connector}/config");
-        let answer = http::put(self.address, &path, configuration)?;
-        ensure!(answer.status < 300, "{}: {}", answer.status, answer.body);
+        let response = http::put(self.address, &path, configuration)?;
+        ensure!(response.status < 300, "{}: {}", response.status, response.body);
         Ok(())
     }
 

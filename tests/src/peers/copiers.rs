@@ -11,7 +11,7 @@ use anyhow::Result;
 use tempfile::TempDir;
 
 use super::python_packages;
-use crate::process::{Child, ran, wait, workspace};
+use crate::process::{Child, run_checked, wait, workspace};
 
 const LIMIT: Duration = Duration::from_secs(120);
 const NAMES: [&str; 2] = ["one", "two"];
@@ -56,7 +56,7 @@ impl Copiers {
     }
 
     fn run(&self, arguments: &[&str]) -> String {
-        ran("copier.py", &mut self.command(arguments), LIMIT).expect("copier.py succeeds")
+        run_checked("copier.py", &mut self.command(arguments), LIMIT).expect("copier.py succeeds")
     }
 
     fn start(&self, name: &str) -> Child {

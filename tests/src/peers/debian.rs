@@ -2,7 +2,7 @@
 //! needs no privileges, starts no services, and does not change the machine.
 
 use super::install;
-use crate::process::ran;
+use crate::process::run_checked;
 use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -37,14 +37,14 @@ impl Root {
 fn unpack(dir: &Path, packages: &[&str]) -> Result<()> {
     if download(dir, packages).is_err() {
         // A newly created machine has no package lists yet.
-        ran("apt-get update", Command::new("apt-get").args(["update", "-qq"]), LIMIT)?;
+        run_checked("apt-get update", Command::new("apt-get").args(["update", "-qq"]), LIMIT)?;
         download(dir, packages)?;
     }
     let mut shell = Command::new("sh");
     shell
         .current_dir(dir)
         .args(["-ec", "for package in *.deb; do dpkg -x \"$package\" .; rm \"$package\"; done"]);
-    ran("dpkg -x", &mut shell, LIMIT).map(drop)
+    run_checked("dpkg -x", &mut shell, LIMIT).map(drop)
 }
 
 fn download(dir: &Path, packages: &[&str]) -> Result<()> {
@@ -52,5 +52,5 @@ fn download(dir: &Path, packages: &[&str]) -> Result<()> {
     // directory.
     let mut apt = Command::new("apt-get");
     apt.current_dir(dir).args(["download", "-qq", "-o", "APT::Sandbox::User=root"]).args(packages);
-    ran("apt-get download", &mut apt, LIMIT).map(drop)
+    run_checked("apt-get download", &mut apt, LIMIT).map(drop)
 }

@@ -2,7 +2,7 @@
 //! `tests/peers/python/endurance.py`.
 
 use super::{Peer, commands};
-use crate::process::{Child, ran, wait};
+use crate::process::{Child, run_checked, wait};
 use anyhow::{Context, Result, ensure};
 use std::fs;
 use std::net::SocketAddr;
@@ -65,7 +65,7 @@ impl Endurance {
 
     /// Runs another command of the script, which must succeed.
     pub fn run(&self, act: &str) -> Result<String> {
-        ran(act, &mut self.command(act), LIMIT)
+        run_checked(act, &mut self.command(act), LIMIT)
     }
 
     /// Starts writing and reading, until [`Endurance::finish`] stops it.

@@ -1,7 +1,7 @@
 //! Flink with its Kafka connector: the programs in `tests/peers/flink`.
 
 use super::commands;
-use crate::process::{Child, ran};
+use crate::process::{Child, run_checked};
 use anyhow::Result;
 use std::path::Path;
 use std::process::Command;
@@ -39,7 +39,7 @@ pub fn flink_sql(statements: &[&str]) -> Result<String> {
         "table-runtime",
         "sql-avro-confluent-registry",
     ];
-    ran(
+    run_checked(
         "Flink SQL",
         program("flink-sql", "FlinkSql", SQL_VERSION, &parts)?.args(statements),
         SQL_LIMIT,

@@ -1,7 +1,7 @@
 //! franz-go's own tests, which are part of its module.
 
 use super::{commands, install};
-use crate::process::{ran, run};
+use crate::process::{run, run_checked};
 use anyhow::{Result, ensure};
 use std::process::Command;
 use std::time::Duration;
@@ -17,7 +17,8 @@ pub fn franz_go_tests(bootstrap: &str, tests: &[&str]) -> Result<()> {
         let mut go = Command::new("go");
         go.current_dir(commands::sources("franz-go")).env("GOTOOLCHAIN", "local");
         go.env("CGO_ENABLED", "0").args(["test", "-c", "-o"]).arg(dir.join("kgo.test"));
-        ran("go test", go.arg("github.com/twmb/franz-go/pkg/kgo"), commands::LIMIT).map(drop)
+        run_checked("go test", go.arg("github.com/twmb/franz-go/pkg/kgo"), commands::LIMIT)
+            .map(drop)
     })?;
     let mut kgo = Command::new(dir.join("kgo.test"));
     let replicas = bootstrap.split(',').count().to_string();

@@ -1,7 +1,7 @@
 //! The broker of any release of Apache Kafka, from the published jars.
 
 use super::commands;
-use crate::process::{Child, Properties, ran};
+use crate::process::{Child, Properties, run_checked};
 use anyhow::{Context, Result};
 use std::path::PathBuf;
 use std::process::Command;
@@ -38,7 +38,7 @@ impl KafkaRelease {
         let file = properties.write().context("write server.properties")?;
         let mut tool = self.java();
         tool.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).arg(file);
-        ran("StorageTool", tool.args(flags), FORMAT_LIMIT).map(drop)
+        run_checked("StorageTool", tool.args(flags), FORMAT_LIMIT).map(drop)
     }
 
     /// Starts a node without waiting until it is serving.

@@ -25,7 +25,7 @@ pub struct ToolOutput {
 pub struct KafkaTools {
     child: Child,
     commands: Option<ChildStdin>,
-    answers: BufReader<ChildStdout>,
+    responses: BufReader<ChildStdout>,
 }
 
 impl KafkaTools {
@@ -42,8 +42,8 @@ impl KafkaTools {
         java.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = java.spawn().context("start java")?;
         let commands = child.stdin.take();
-        let answers = child.stdout.take().context("java's standard output")?;
-        Ok(Self { child, commands, answers: BufReader::new(answers) })
+        let responses = child.stdout.take().context("java's standard output")?;
+        Ok(Self { child, commands, responses: BufReader::new(responses) })
     }
 
     /// Runs the tool `class`, and returns its result.
@@ -53,11 +53,11 @@ impl KafkaTools {
         ensure!(!words.concat().contains(['\n', '\u{1}']), "a command must be one line");
         let commands = self.commands.as_mut().context("the JVM was told to exit")?;
         writeln!(commands, "{}", words.join(SEPARATOR)).context("send a command")?;
-        let mut answer = String::new();
-        self.answers.read_line(&mut answer).context("read the answer")?;
-        let mut fields = answer.trim_end().split(' ');
+        let mut response = String::new();
+        self.responses.read_line(&mut response).context("read the answer")?;
+        let mut fields = response.trim_end().split(' ');
         let code = fields.next().and_then(|field| field.parse().ok());
-        let code = code.with_context(|| format!("invalid answer for {class}: {answer:?}"))?;
+        let code = code.with_context(|| format!("invalid answer for {class}: {response:?}"))?;
         let mut text = || text(fields.next().unwrap_or_default());
         Ok(ToolOutput { code, out: text()?, err: text()? })
     }

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use super::debian::Root;
 use super::{conda, install};
 use crate::process::lab::NamespaceInit;
-use crate::process::{Child, binary, ran, run, wait, workspace};
+use crate::process::{Child, binary, run, run_checked, wait, workspace};
 
 const LIMIT: Duration = Duration::from_secs(400);
 
@@ -56,7 +56,11 @@ pub fn custom_resource_definitions() -> Result<PathBuf> {
         for (name, module, file) in DEFINITIONS {
             let mut go = Command::new("go");
             go.current_dir(dir).env("GOTOOLCHAIN", "local").env("GOMODCACHE", &cache);
-            ran("go mod download", go.args(["mod", "download", "-modcacherw", module]), LIMIT)?;
+            run_checked(
+                "go mod download",
+                go.args(["mod", "download", "-modcacherw", module]),
+                LIMIT,
+            )?;
             fs::copy(cache.join(module).join(file), dir.join(format!("{name}.yaml")))?;
         }
         Ok(fs::remove_dir_all(cache)?)
@@ -82,7 +86,7 @@ pub struct Kubernetes {
 impl Kubernetes {
     /// Starts a cluster.
     pub fn start() -> Result<Self> {
-        ran("unshare", Command::new("unshare").args(["--net", "--mount", "true"]), LIMIT)
+        run_checked("unshare", Command::new("unshare").args(["--net", "--mount", "true"]), LIMIT)
             .context("this test needs root and namespaces")?;
         let conda = conda::environment("kubernetes", CONDA_PACKAGES)?;
         let packages: Vec<&str> = DEBIAN_PACKAGES.split_whitespace().collect();

@@ -5,7 +5,7 @@
 //! doing anything.
 
 use super::{commands, install};
-use crate::process::{binary, ran, run};
+use crate::process::{binary, run, run_checked};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::fs;
@@ -54,7 +54,7 @@ impl Suite {
         let dir = TempDir::new().context("a directory for the suite")?;
         let mut links = Command::new(binary()?);
         links.arg("install-shims").arg(dir.path().join("kafka/bin"));
-        ran("install-shims", &mut links, commands::LIMIT)?;
+        run_checked("install-shims", &mut links, commands::LIMIT)?;
         let runner = installed.join(SOURCES).join("tests/test-runner");
         Ok(Self { runner, dir, protocol: "classic", parts: "" })
     }
@@ -100,11 +100,11 @@ impl Suite {
 fn build(sources: &Path) -> Result<()> {
     let mut configure = Command::new("./configure");
     configure.current_dir(sources).args(CONFIGURE.split(' '));
-    ran("librdkafka's configure", &mut configure, commands::LIMIT)?;
+    run_checked("librdkafka's configure", &mut configure, commands::LIMIT)?;
     for (folder, target) in BUILT {
         let mut make = Command::new("make");
         make.current_dir(sources.join(folder)).args(["-j2", target]);
-        ran("make", &mut make, commands::LIMIT)?;
+        run_checked("make", &mut make, commands::LIMIT)?;
     }
     Ok(())
 }

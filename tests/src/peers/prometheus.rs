@@ -47,7 +47,7 @@ pub fn promtool(arguments: &[&str]) -> Result<String> {
     Ok(printed)
 }
 
-/// Runs `promtool check metrics` on a page, and returns its complaints, one per line.
+/// Runs `promtool check metrics` on a page, and returns its warnings, one per line.
 pub fn lint(page: &str) -> Result<Vec<String>> {
     let mut promtool = root()?.command("usr/bin/promtool");
     promtool.args(["check", "metrics"]).stdin(Stdio::piped());
@@ -107,8 +107,8 @@ impl Prometheus {
 
     /// The current values of an expression.
     pub fn query(&self, expression: &str) -> Result<Vec<Value>> {
-        let answer = self.call(&format!("/api/v1/query?query={}", encoded(expression)))?;
-        let values = answer["result"].as_array().with_context(|| answer.to_string())?.iter();
+        let response = self.call(&format!("/api/v1/query?query={}", encoded(expression)))?;
+        let values = response["result"].as_array().with_context(|| response.to_string())?.iter();
         // Prometheus returns every value as text.
         let number = |value: &Value| -> Option<Value> {
             let text = value["value"][1].as_str()?;
@@ -158,17 +158,17 @@ impl Prometheus {
 
     /// The loaded rules with their health.
     pub fn rules(&self) -> Result<Vec<Value>> {
-        let answer = self.call("/api/v1/rules")?;
-        let groups = answer["groups"].as_array().context("groups")?.iter();
+        let response = self.call("/api/v1/rules")?;
+        let groups = response["groups"].as_array().context("groups")?.iter();
         Ok(groups
             .flat_map(|group| group["rules"].as_array().cloned().unwrap_or_default())
             .collect())
     }
 
     fn call(&self, path: &str) -> Result<Value> {
-        let answer = http::get(self.address, path)?;
-        ensure!(answer.status == 200, "{path}: {answer:?}");
-        let mut body: Value = serde_json::from_str(&answer.body)?;
+        let response = http::get(self.address, path)?;
+        ensure!(response.status == 200, "{path}: {response:?}");
+        let mut body: Value = serde_json::from_str(&response.body)?;
         Ok(body["data"].take())
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tempfile::TempDir;
 
-use super::{ran, wait};
+use super::{run_checked, wait};
 
 const ROOT: &str = "/sys/fs/cgroup";
 /// The time limit for the processes of a group to exit.
@@ -56,7 +56,7 @@ impl Drop for Cgroup {
         // A cgroup cannot be removed until its processes have exited.
         let mut find = Command::new("find");
         find.arg(self.0.path()).args(["-type", "d", "-delete"]);
-        let remove = || ran("find", &mut find, EXIT_LIMIT).ok();
+        let remove = || run_checked("find", &mut find, EXIT_LIMIT).ok();
         drop(wait::until("an empty cgroup", EXIT_LIMIT, remove));
     }
 }

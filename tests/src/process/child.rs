@@ -110,7 +110,7 @@ pub fn run(name: &str, command: &mut Command, limit: Duration) -> Result<(ExitSt
 }
 
 /// Runs a command that must succeed, and returns its output.
-pub fn ran(name: &str, command: &mut Command, limit: Duration) -> Result<String> {
+pub fn run_checked(name: &str, command: &mut Command, limit: Duration) -> Result<String> {
     let (status, output) = run(name, command, limit)?;
     if !status.success() {
         bail!("{name} exited with {status}: {command:?}\n{output}");

@@ -1,6 +1,6 @@
 //! A small file system in a loop-mounted file, which a test can fill, or subject to a power cut.
 
-use super::ran;
+use super::run_checked;
 use anyhow::{Context, Result, bail};
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
@@ -36,7 +36,7 @@ impl LoopFs {
         fs::create_dir(fs.path()).context("create the mount point")?;
         File::create(fs.image())?.set_len(megabytes << 20).context("create the image")?;
         let mkfs = format!("mkfs.{kind}");
-        ran(&mkfs, Command::new(&mkfs).arg("-q").arg(fs.image()), LIMIT)?;
+        run_checked(&mkfs, Command::new(&mkfs).arg("-q").arg(fs.image()), LIMIT)?;
         fs.mount_image()?;
         Ok(fs)
     }
@@ -62,13 +62,13 @@ impl LoopFs {
 
     fn mount_image(&mut self) -> Result<()> {
         let mut mount = Command::new("mount");
-        ran("mount", mount.args(["-o", "loop"]).arg(self.image()).arg(self.path()), LIMIT)?;
+        run_checked("mount", mount.args(["-o", "loop"]).arg(self.image()).arg(self.path()), LIMIT)?;
         self.mounted = true;
         Ok(())
     }
 
     fn unmount(&mut self) -> Result<()> {
-        ran("umount", Command::new("umount").arg(self.path()), LIMIT)?;
+        run_checked("umount", Command::new("umount").arg(self.path()), LIMIT)?;
         self.mounted = false;
         Ok(())
     }
@@ -83,7 +83,7 @@ impl Drop for LoopFs {
         if self.mounted && self.unmount().is_err() {
             // A file is still open. A lazy unmount takes effect when the file is closed.
             let lazily =
-                ran("umount", Command::new("umount").arg("--lazy").arg(self.path()), LIMIT);
+                run_checked("umount", Command::new("umount").arg("--lazy").arg(self.path()), LIMIT);
             if let Err(error) = lazily {
                 eprintln!("cannot unmount {}: {error:#}", self.path().display());
             }
@@ -119,5 +119,6 @@ fn ioctl_shutdown(root: &File, flag: &u32) -> libc::c_int {
 /// Creates a file of this size, which takes up space until it is removed.
 pub fn ballast(path: &Path, megabytes: u64) -> Result<()> {
     let mut fallocate = Command::new("fallocate");
-    ran("fallocate", fallocate.args(["-l", &format!("{megabytes}M")]).arg(path), LIMIT).map(drop)
+    run_checked("fallocate", fallocate.args(["-l", &format!("{megabytes}M")]).arg(path), LIMIT)
+        .map(drop)
 }

@@ -26,7 +26,7 @@ pub mod wait;
 
 pub use access_log::{AccessLog, Line};
 pub use cgroup::Cgroup;
-pub use child::{Child, ran, run};
+pub use child::{Child, run, run_checked};
 pub use cluster::{Cluster, NewCluster};
 pub use numbers::{committed_numbers, has_each_number_once, write_numbers};
 pub use output::{CmdOutput, remove_inherited_settings, run_sapwood, sapwood_command};

@@ -1,6 +1,6 @@
 //! Our own broker as a child process.
 
-use super::{Child, Properties, paths, ran, remove_inherited_settings};
+use super::{Child, Properties, paths, remove_inherited_settings, run_checked};
 use anyhow::{Context, Result};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::ffi::OsString;
@@ -61,7 +61,7 @@ pub fn build(kind: &str, name: &str) -> Result<PathBuf> {
     // With the workspace and a test selected, cargo gives the dependencies the same features as in
     // `cargo test --workspace`, and so reuses that build.
     cargo.args(["--workspace", kind, name, "--test", "sim"]);
-    ran(&format!("cargo build of {name}"), &mut cargo, BUILD_LIMIT)?;
+    run_checked(&format!("cargo build of {name}"), &mut cargo, BUILD_LIMIT)?;
     Ok(dir.to_owned())
 }
 

@@ -29,7 +29,7 @@ pub(super) async fn replace_all(
     world: &World,
     fleet: &mut Fleet,
     victim: usize,
-    away: Duration,
+    downtime: Duration,
     is_silent: bool,
 ) -> bool {
     let process = &fleet.processes[victim];
@@ -43,7 +43,7 @@ pub(super) async fn replace_all(
     let process = &mut fleet.processes[victim];
     process.die(Crash::PowerCut);
     process.disk.replace();
-    process.stay_down(away, is_silent).await;
+    process.stay_down(downtime, is_silent).await;
     fleet.start().await;
     true
 }
@@ -76,7 +76,7 @@ pub(super) async fn replace(
     victim: usize,
     dir: usize,
     is_old: bool,
-    away: Duration,
+    downtime: Duration,
 ) -> bool {
     let is_blackout = dir.is_multiple_of(3);
     let is_unregistered = dir % 4 < 2;
@@ -106,7 +106,7 @@ pub(super) async fn replace(
             process.disk.restore(&other.join(SIBLINGS_FILE_NAME), None);
         }
     }
-    restart_later(fleet, is_blackout, away).await;
+    restart_later(fleet, is_blackout, downtime).await;
     true
 }
 
@@ -117,7 +117,7 @@ pub(super) async fn lose_partition(
     fleet: &mut Fleet,
     victim: usize,
     nth: usize,
-    away: Duration,
+    downtime: Duration,
 ) -> bool {
     let process = &mut fleet.processes[victim];
     let folders: Vec<PathBuf> =
@@ -129,7 +129,7 @@ pub(super) async fn lose_partition(
     let folder = &folders[nth % folders.len()];
     world.log_event(Event::Note(format!("{} is deleted", folder.display())));
     process.disk.restore(folder, None);
-    restart_later(fleet, nth.is_multiple_of(3), away).await;
+    restart_later(fleet, nth.is_multiple_of(3), downtime).await;
     true
 }
 
@@ -176,13 +176,13 @@ pub(super) async fn lose_last(
 
 /// Restarts the victim after a while. In a blackout (all nodes lose power), no leader removes the
 /// victim from the ISR, so the victim itself must report that it has lost data.
-async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
+async fn restart_later(fleet: &mut Fleet, is_blackout: bool, downtime: Duration) {
     if is_blackout {
         for process in fleet.processes.iter_mut() {
             process.die(Crash::PowerCut);
         }
     }
-    sleep(away).await;
+    sleep(downtime).await;
     fleet.start().await;
 }
 

@@ -55,13 +55,13 @@ struct State {
     /// The `restarted` partitions, plus those whose leader has lost its replica.
     at_risk: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
-    excused: BTreeMap<NodeId, i64>,
+    exempt: BTreeMap<NodeId, i64>,
     /// True while a deleted topic must keep its records.
     is_undeleting: bool,
     /// True while all replicas must stay in sync.
-    is_calm: bool,
+    is_quiescent: bool,
     /// True while a reassignment to a single replica is on its way to the controller.
-    is_narrowing: bool,
+    is_reducing_replicas: bool,
 }
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ struct Watched {
     /// The replicas that had all the guaranteed data when they were last read.
     complete: BTreeSet<NodeId>,
     /// The metadata at the last check.
-    noted: Option<Partition>,
+    last_seen: Option<Partition>,
 }
 
 impl Durability {
@@ -193,10 +193,10 @@ impl Durability {
         let mut state = self.state.lock();
         // This check does not follow topics into the trash, and the tenant is about to bring one
         // back.
-        if state.is_narrowing || state.is_undeleting {
+        if state.is_reducing_replicas || state.is_undeleting {
             return false;
         }
-        let State { partitions, restarted, at_risk, excused, .. } = &mut *state;
+        let State { partitions, restarted, at_risk, exempt, .. } = &mut *state;
         let mut last = Vec::new();
         let mut led = Vec::new();
         for topic in image.topics().iter().filter(|one| only.is_none_or(|name| name == &*one.name))
@@ -208,7 +208,7 @@ impl Durability {
                 if held.leader == Some(id) {
                     led.push(of.clone());
                 }
-                let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
+                let is_whole = |other: &NodeId| *other != id && !exempt.contains_key(other);
                 if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
                     last.push((of, held));
                 }
@@ -242,14 +242,14 @@ impl Durability {
             complete.clear();
         }
         let epoch = image.brokers().get(id).map_or(-1, |broker| broker.epoch);
-        excused.insert(id, epoch);
+        exempt.insert(id, epoch);
         true
     }
 
     /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss
     /// of that replica's disk.
-    pub(super) fn set_narrowing(&self, is_narrowing: bool) {
-        self.state.lock().is_narrowing = is_narrowing;
+    pub(super) fn set_reducing_replicas(&self, is_reducing_replicas: bool) {
+        self.state.lock().is_reducing_replicas = is_reducing_replicas;
     }
 
     /// Keeps faults from destroying replicas while a deleted topic is to return.
@@ -258,8 +258,8 @@ impl Durability {
     }
 
     /// Sets whether all replicas must stay in sync from now on.
-    pub(super) fn set_calm(&self, is_calm: bool) {
-        self.state.lock().is_calm = is_calm;
+    pub(super) fn set_quiescent(&self, is_quiescent: bool) {
+        self.state.lock().is_quiescent = is_quiescent;
     }
 
     /// Checks every in-sync or eligible replica.
@@ -272,11 +272,11 @@ impl Durability {
     fn check_replicas(&self, world: &World, all: bool) {
         let image = world.metadata.image();
         let mut state = self.state.lock();
-        let found = state.broken(world, &image, all);
+        let found = state.find_violation(world, &image, all);
         let found = found.or_else(|| all.then(|| state.false_checkpoint(world)).flatten());
-        let found = found.or_else(|| state.is_calm.then(|| out_of_sync(&image)).flatten());
+        let found = found.or_else(|| state.is_quiescent.then(|| out_of_sync(&image)).flatten());
         if let Some(found) = found.filter(|_| !world.history.has_broken()) {
-            world.broken(format!("{}: {found}", world.name));
+            world.record_violation(format!("{}: {found}", world.name));
         }
     }
 }
@@ -301,24 +301,24 @@ impl State {
         })
     }
 
-    fn broken(&mut self, world: &World, image: &Image, all: bool) -> Option<String> {
-        self.excused.retain(|id, epoch| {
+    fn find_violation(&mut self, world: &World, image: &Image, all: bool) -> Option<String> {
+        self.exempt.retain(|id, epoch| {
             let broker = image.brokers().get(*id);
             broker.is_none_or(|broker| broker.fenced || broker.epoch <= *epoch)
         });
         let mut ended = Vec::new();
-        for (of, Watched { guaranteed, logs, complete, noted }) in &mut self.partitions {
+        for (of, Watched { guaranteed, logs, complete, last_seen }) in &mut self.partitions {
             let Some(partition) = image.partition(&of.topic, of.partition) else { continue };
             if let Some(rule) =
-                broken_rule((&world.shape, image), &of.topic, noted.as_ref(), partition)
+                broken_rule((&world.shape, image), &of.topic, last_seen.as_ref(), partition)
             {
                 return Some(format!("{of} {rule}: {partition:?}"));
             }
-            if noted.as_ref() != Some(&**partition) {
-                *noted = Some(Partition::clone(partition));
+            if last_seen.as_ref() != Some(&**partition) {
+                *last_seen = Some(Partition::clone(partition));
                 world.log_event(Event::Note(format!("{}: {of} is {partition:?}", world.name)));
             }
-            let counted = || counted_on(partition).filter(|(id, _)| !self.excused.contains_key(id));
+            let counted = || counted_on(partition).filter(|(id, _)| !self.exempt.contains_key(id));
             complete.retain(|id| counted().any(|(other, _)| other == *id));
             for (id, standing) in counted() {
                 let is_new = complete.insert(id);
@@ -346,7 +346,7 @@ impl State {
                 has_new = true;
             }
         }
-        has_new.then(|| self.broken(world, image, false)).flatten()
+        has_new.then(|| self.find_violation(world, image, false)).flatten()
     }
 }
 

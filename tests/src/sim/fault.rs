@@ -24,7 +24,7 @@ pub(super) enum NodeFault {
     /// The power fails after this many more disk operations, in the middle of any operation.
     PowerCut {
         changes: u64,
-        away: Duration,
+        downtime: Duration,
         /// If set, the power fails again during the next start, after this many operations.
         again: Option<u64>,
         /// True if the machine does not respond while it is down. Otherwise it refuses connections.
@@ -33,7 +33,7 @@ pub(super) enum NodeFault {
     /// The process is killed after this many more disk operations.
     Kill {
         changes: u64,
-        away: Duration,
+        downtime: Duration,
     },
     Restart,
     /// Some of the connections are cut.
@@ -53,7 +53,7 @@ pub(super) enum NodeFault {
     },
     /// The disk has only this many free bytes for a while.
     FullDisk {
-        left: u64,
+        free_bytes: u64,
         lasts: Duration,
     },
     /// The `nth` operation of this kind fails. The operator restarts the broker.
@@ -65,8 +65,8 @@ pub(super) enum NodeFault {
     Evict,
     /// All nodes lose power at the same time. The victim may come back much later than the others.
     Blackout {
-        away: Duration,
-        victim_away: Duration,
+        downtime: Duration,
+        victim_downtime: Duration,
     },
     /// All packets to and from the victim are lost, without an error.
     Isolate {
@@ -86,15 +86,15 @@ pub(super) enum NodeFault {
         latency: Option<Duration>,
         lasts: Duration,
     },
-    /// The machine breaks for good, and is replaced by one with empty disks.
+    /// The machine breaks permanently, and is replaced by one with empty disks.
     ReplaceMachine {
-        away: Duration,
+        downtime: Duration,
         is_silent: bool,
     },
     /// One of several log dirs is full for a while. The node keeps running.
     FullDir {
         dir: usize,
-        room: u64,
+        free_bytes: u64,
         lasts: Duration,
     },
     /// One of several log dirs fails, and the node keeps running without it. Then the disk is
@@ -108,12 +108,12 @@ pub(super) enum NodeFault {
     ReplaceDir {
         dir: usize,
         is_old: bool,
-        away: Duration,
+        downtime: Duration,
     },
     /// The directory of a partition is missing when the node comes back.
     LosePartition {
         nth: usize,
-        away: Duration,
+        downtime: Duration,
     },
     /// A firewall cuts the victim's followers off, one after the other. Once the victim is alone in
     /// the ISR, it loses its replicas of the `metrics` topic.
@@ -140,7 +140,7 @@ pub(super) struct Kind {
     pub(super) name: &'static str,
     /// The relative frequency.
     weight: u32,
-    takes: Requires,
+    requires: Requires,
     draw: fn(&mut SmallRng) -> NodeFault,
 }
 
@@ -156,23 +156,23 @@ enum Requires {
 const fn kind(
     name: &'static str,
     weight: u32,
-    takes: Requires,
+    requires: Requires,
     draw: fn(&mut SmallRng) -> NodeFault,
 ) -> Kind {
-    Kind { name, weight, takes, draw }
+    Kind { name, weight, requires, draw }
 }
 
 /// All kinds of faults.
 const KINDS: &[Kind] = &[
     kind("power cut", 5, Requires::Node, |rng| NodeFault::PowerCut {
         changes: rng.random_range(0..80),
-        away: millis(rng, 3_000),
+        downtime: millis(rng, 3_000),
         again: rng.random_ratio(1, 3).then(|| rng.random_range(0..120)),
         is_silent: rng.random(),
     }),
     kind("kill", 3, Requires::Node, |rng| NodeFault::Kill {
         changes: rng.random_range(0..80),
-        away: millis(rng, 3_000),
+        downtime: millis(rng, 3_000),
     }),
     kind("restart", 2, Requires::Node, |_| NodeFault::Restart),
     kind("cut connections", 3, Requires::Node, |rng| NodeFault::CutConnections {
@@ -189,7 +189,7 @@ const KINDS: &[Kind] = &[
         NodeFault::SlowDisk { latency, lasts: millis(rng, 8_000) }
     }),
     kind("full disk", 1, Requires::Node, |rng| NodeFault::FullDisk {
-        left: rng.random_range(0..20_000),
+        free_bytes: rng.random_range(0..20_000),
         lasts: millis(rng, 8_000),
     }),
     kind("failing disk", 2, Requires::Node, |rng| NodeFault::FailingDisk {
@@ -201,10 +201,10 @@ const KINDS: &[Kind] = &[
     }),
     kind("empty page cache", 1, Requires::Node, |_| NodeFault::Evict),
     kind("blackout", 3, Requires::SeveralNodes, |rng| {
-        let away = millis(rng, 3_000);
+        let downtime = millis(rng, 3_000);
         let is_longer: bool = rng.random();
         let longer = if is_longer { millis(rng, 8_000) } else { Duration::ZERO };
-        NodeFault::Blackout { away, victim_away: away + longer }
+        NodeFault::Blackout { downtime, victim_downtime: downtime + longer }
     }),
     kind("isolated node", 2, Requires::SeveralNodes, |rng| NodeFault::Isolate {
         lasts: millis(rng, 20_000),
@@ -220,12 +220,12 @@ const KINDS: &[Kind] = &[
         lasts: millis(rng, 20_000),
     }),
     kind("replaced machine", 2, Requires::SeveralNodes, |rng| NodeFault::ReplaceMachine {
-        away: millis(rng, 3_000),
+        downtime: millis(rng, 3_000),
         is_silent: rng.random(),
     }),
     kind("full log dir", 2, Requires::SeveralDirs, |rng| NodeFault::FullDir {
         dir: rng.random_range(0..60),
-        room: rng.random_range(0..20_000),
+        free_bytes: rng.random_range(0..20_000),
         lasts: millis(rng, 30_000),
     }),
     kind("failed log dir", 3, Requires::SeveralDirs, |rng| NodeFault::BrokenDir {
@@ -235,11 +235,11 @@ const KINDS: &[Kind] = &[
     kind("replaced log dir", 3, Requires::SeveralDirs, |rng| NodeFault::ReplaceDir {
         dir: rng.random_range(0..60),
         is_old: rng.random(),
-        away: millis(rng, 3_000),
+        downtime: millis(rng, 3_000),
     }),
     kind("lost partition", 3, Requires::SeveralNodes, |rng| NodeFault::LosePartition {
         nth: rng.random_range(0..600),
-        away: millis(rng, 3_000),
+        downtime: millis(rng, 3_000),
     }),
     kind("lost last replica", 2, Requires::SeveralNodes, |rng| NodeFault::LoseLastReplica {
         gap: millis(rng, 2_000),
@@ -271,7 +271,7 @@ const KINDS_MAX: usize = 4;
 
 /// Draws some of the kinds that are possible with this many nodes and log dirs per node.
 pub(super) fn draw_kinds(rng: &mut SmallRng, nodes: usize, dirs: usize) -> Vec<&'static Kind> {
-    let is_possible = |kind: &&Kind| match kind.takes {
+    let is_possible = |kind: &&Kind| match kind.requires {
         Requires::Node => true,
         Requires::SeveralNodes => nodes > 1,
         Requires::SeveralDirs => nodes > 1 && dirs > 1,

@@ -108,7 +108,7 @@ pub enum Event {
         refused: Option<String>,
     },
     /// The broker returned the committed offsets of a group.
-    Told {
+    OffsetsFetched {
         /// The group.
         group: &'static str,
         /// The time of the request.
@@ -125,7 +125,7 @@ pub enum Event {
     /// A fault occurred, or something else happened that explains the run.
     Note(String),
     /// A client or a check found a violation during the run.
-    Broken(String),
+    Violation(String),
 }
 
 /// An event and its time.
@@ -170,7 +170,7 @@ impl History {
     }
 
     pub(super) fn log_event(&self, event: Event) {
-        if matches!(event, Event::Broken(_)) {
+        if matches!(event, Event::Violation(_)) {
             self.has_broken.store(true, Ordering::Relaxed);
         }
         self.events.lock().push(Timed { at: self.now(), event });

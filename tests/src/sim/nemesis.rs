@@ -70,15 +70,15 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
     let process = &mut fleet.processes[victim];
     let disk = process.disk.clone();
     match fault {
-        NodeFault::PowerCut { changes, away, again, is_silent } => {
+        NodeFault::PowerCut { changes, downtime, again, is_silent } => {
             die_after(process, changes, Crash::PowerCut).await;
             world.durability.check(world);
-            process.stay_down(away, is_silent).await;
+            process.stay_down(downtime, is_silent).await;
             restore_power(fleet, victim, again).await;
         }
-        NodeFault::Kill { changes, away } => {
+        NodeFault::Kill { changes, downtime } => {
             die_after(process, changes, Crash::Killed).await;
-            sleep(away).await;
+            sleep(downtime).await;
             fleet.start().await;
         }
         NodeFault::Restart => restart(fleet, victim).await,
@@ -86,14 +86,14 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
             disk.set_latency(Work::Sync, latency);
             after(lasts, move || disk.set_latency(Work::Sync, Duration::ZERO));
         }
-        NodeFault::FullDisk { left, lasts } => {
-            disk.set_capacity(Some(disk.bytes() + left));
+        NodeFault::FullDisk { free_bytes, lasts } => {
+            disk.set_capacity(Some(disk.bytes() + free_bytes));
             after(lasts, move || disk.set_capacity(None));
         }
         NodeFault::FailingDisk { fault, nth } => fail_once(world, fleet, victim, fault, nth).await,
         NodeFault::Evict => disk.evict(),
-        NodeFault::Blackout { away, victim_away } => {
-            cut_all_power(world, fleet, victim, away, victim_away).await;
+        NodeFault::Blackout { downtime, victim_downtime } => {
+            cut_all_power(world, fleet, victim, downtime, victim_downtime).await;
         }
         NodeFault::WrongDate { ahead, restarts, is_inherited } => {
             if is_inherited {
@@ -102,16 +102,18 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
             }
             set_date(fleet, victim, ahead, restarts).await;
         }
-        NodeFault::ReplaceMachine { away, is_silent } => {
-            return dirs::replace_all(world, fleet, victim, away, is_silent).await;
+        NodeFault::ReplaceMachine { downtime, is_silent } => {
+            return dirs::replace_all(world, fleet, victim, downtime, is_silent).await;
         }
-        NodeFault::FullDir { dir, room, lasts } => fill(disk, world.shape.dir(dir), room, lasts),
+        NodeFault::FullDir { dir, free_bytes, lasts } => {
+            fill(disk, world.shape.dir(dir), free_bytes, lasts)
+        }
         NodeFault::BrokenDir { dir, lasts } => dirs::fail(world, fleet, victim, dir, lasts).await,
-        NodeFault::ReplaceDir { dir, is_old, away } => {
-            return dirs::replace(world, fleet, victim, dir, is_old, away).await;
+        NodeFault::ReplaceDir { dir, is_old, downtime } => {
+            return dirs::replace(world, fleet, victim, dir, is_old, downtime).await;
         }
-        NodeFault::LosePartition { nth, away } => {
-            return dirs::lose_partition(world, fleet, victim, nth, away).await;
+        NodeFault::LosePartition { nth, downtime } => {
+            return dirs::lose_partition(world, fleet, victim, nth, downtime).await;
         }
         NodeFault::LoseLastReplica { gap } => {
             return dirs::lose_last(world, fleet, victim, gap).await;
@@ -207,30 +209,30 @@ async fn cut_all_power(
     world: &World,
     fleet: &mut Fleet,
     victim: usize,
-    away: Duration,
-    victim_away: Duration,
+    downtime: Duration,
+    victim_downtime: Duration,
 ) {
     let before = world.metadata.image();
     for process in fleet.processes.iter_mut() {
         process.die(Crash::PowerCut);
     }
     world.durability.check(world);
-    sleep(away).await;
+    sleep(downtime).await;
     let id = fleet.processes[victim].id;
     let controllers = world.shape.controllers();
     let others = controllers.iter().filter(|other| **other != id).count();
-    if victim_away > away && 2 * others > controllers.len() {
+    if victim_downtime > downtime && 2 * others > controllers.len() {
         fleet.absent = Some(id);
         fleet.start().await;
         let limit = Instant::now() + TAKEOVER;
-        fleet.supervise(Instant::now() + (victim_away - away)).await;
+        fleet.supervise(Instant::now() + (victim_downtime - downtime)).await;
         let has_leaders =
             |now: &Image| !now.brokers().is_active(id) && leaderless(&before, now).is_empty();
         while Instant::now() < limit && !has_leaders(&world.metadata.image()) {
             fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
         }
         for partition in leaderless(&before, &world.metadata.image()) {
-            world.broken(partition);
+            world.record_violation(partition);
         }
         fleet.absent = None;
     }
@@ -267,7 +269,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
 
 /// Ends a process after this many more disk operations, whatever it is doing then. Waits at most 5
 /// s, since an idle broker does not write.
-async fn die_after(process: &mut Process, changes: u64, death: Crash) {
+async fn die_after(process: &mut Process, changes: u64, crash: Crash) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);
     }
@@ -277,12 +279,12 @@ async fn die_after(process: &mut Process, changes: u64, death: Crash) {
         }
         sleep(Duration::from_millis(1)).await;
     }
-    process.die(death);
+    process.die(crash);
 }
 
 /// Limits the free space of a log dir for a while.
-fn fill(disk: MemDisk, dir: PathBuf, room: u64, lasts: Duration) {
-    disk.set_free_bytes(&dir, Some(room));
+fn fill(disk: MemDisk, dir: PathBuf, free_bytes: u64, lasts: Duration) {
+    disk.set_free_bytes(&dir, Some(free_bytes));
     after(lasts, move || disk.set_free_bytes(&dir, None));
 }
 

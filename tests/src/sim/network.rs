@@ -355,7 +355,7 @@ async fn pass(
     let mut buffer = vec![0; PIPE_BYTES];
     let latency_max = u64::try_from(network.0.lock().latency_max.as_millis()).expect("fits a u64");
     loop {
-        // Sometimes a frame arrives in pieces.
+        // Sometimes a frame arrives in several chunks.
         let most = if rng.random_ratio(1, 16) { rng.random_range(1..64) } else { PIPE_BYTES };
         let Ok(count @ 1..) = from.read(&mut buffer[..most]).await else { break };
         let delay = rng.random_range(0..=latency_max);

@@ -16,10 +16,10 @@ pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (Option<T>, Vec<String>) {
     HOOK.call_once(|| {
         let usual = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            let noted = PANICS.with_borrow_mut(|panics| {
+            let is_recorded = PANICS.with_borrow_mut(|panics| {
                 panics.as_mut().map(|panics| panics.push(info.to_string())).is_some()
             });
-            if !noted {
+            if !is_recorded {
                 usual(info);
             }
         }));

@@ -242,7 +242,7 @@ impl Plan {
             add(Duration::ZERO, "late source", NodeFault::SlowLinks { latency, lasts });
         } else if self.shape.roles.len() == 1 {
             add(Duration::ZERO, "slow disk", NodeFault::SlowDisk { latency: lasts, lasts: gap });
-            add(gap, "lossy source", NodeFault::Blackout { away: gap, victim_away: gap });
+            add(gap, "lossy source", NodeFault::Blackout { downtime: gap, victim_downtime: gap });
         } else {
             add(Duration::ZERO, "lossy source", NodeFault::LoseLastReplica { gap });
             // Otherwise consumers would not see the records that only the last replica has.

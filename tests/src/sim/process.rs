@@ -33,7 +33,7 @@ use super::world::{CONTROLLER_PORT, PORT, World};
 /// wait for minutes for a slow disk, or for a response that never comes.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The longest time that a slow disk delays a piece of blocking work. The work runs at once, and
+/// The longest time that a slow disk delays a blocking task. The task runs at once, and
 /// then waits for the total latency of its syncs. Without a limit, that wait could outlast the
 /// fault by minutes.
 const WAIT_MAX: Duration = Duration::from_secs(15);
@@ -65,9 +65,9 @@ pub(super) struct Process {
     backups: (u64, BTreeMap<PathBuf, FolderCopy>),
     running: Option<Node>,
     incarnations: u64,
-    /// The remains of earlier processes. Their tasks end by themselves, and must then have freed
+    /// The earlier processes. Their tasks end by themselves, and must then have freed
     /// their memory. Every part of a broker holds the context, so it is freed last.
-    remains: Vec<(JoinHandle<()>, Weak<NodeContext>)>,
+    old_processes: Vec<(JoinHandle<()>, Weak<NodeContext>)>,
 }
 
 impl Process {
@@ -84,7 +84,7 @@ impl Process {
             backups: (0, BTreeMap::new()),
             running: None,
             incarnations: 0,
-            remains: Vec::new(),
+            old_processes: Vec::new(),
             world,
         }
     }
@@ -101,10 +101,10 @@ impl Process {
                 return true;
             }
             Ok(Err(error)) if disk.is_powered() => {
-                self.world.broken(format!("{} does not start: {error}", self.host));
+                self.world.record_violation(format!("{} does not start: {error}", self.host));
             }
             Err(_) if disk.is_powered() => {
-                self.world.broken(format!("{} hangs while it starts", self.host))
+                self.world.record_violation(format!("{} hangs while it starts", self.host))
             }
             Ok(Err(_)) | Err(_) => {}
         }
@@ -297,18 +297,18 @@ impl Process {
             node.stop().await;
         };
         if timeout(TIMEOUT, end).await.is_err() {
-            self.world.broken(format!("{} hangs while it shuts down", self.host));
+            self.world.record_violation(format!("{} hangs while it shuts down", self.host));
         }
         // The end of a process releases its file locks.
         self.disk.kill();
         self.world.network.disconnect(&self.host);
-        self.remains.push((tokio::spawn(async {}), context));
+        self.old_processes.push((tokio::spawn(async {}), context));
     }
 
     /// Ends the process at once.
-    pub(super) fn die(&mut self, death: Crash) {
+    pub(super) fn die(&mut self, crash: Crash) {
         let listeners = self.world.network.disconnect(&self.host);
-        match death {
+        match crash {
             Crash::Killed => self.disk.kill(),
             Crash::PowerCut => {
                 self.disk.crash(self.seed(500));
@@ -325,7 +325,7 @@ impl Process {
             }
             node.stop().await;
         });
-        self.remains.push((end, context));
+        self.old_processes.push((end, context));
     }
 
     /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when
@@ -339,7 +339,9 @@ impl Process {
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.
     pub(super) async fn reap(&mut self) {
-        for (number, (end, context)) in std::mem::take(&mut self.remains).into_iter().enumerate() {
+        for (number, (end, context)) in
+            std::mem::take(&mut self.old_processes).into_iter().enumerate()
+        {
             let incarnation = number + 1;
             // Tasks that still wait for a response or for a disk end after their own timeouts.
             let forgotten = async {
@@ -348,10 +350,12 @@ impl Process {
                 }
             };
             if timeout(TIMEOUT, end).await.is_err() {
-                self.world.broken(format!("process {incarnation} of a broker never ends"));
-            } else if timeout(TIMEOUT, forgotten).await.is_err() {
                 self.world
-                    .broken(format!("process {incarnation} of a broker does not free its memory"));
+                    .record_violation(format!("process {incarnation} of a broker never ends"));
+            } else if timeout(TIMEOUT, forgotten).await.is_err() {
+                self.world.record_violation(format!(
+                    "process {incarnation} of a broker does not free its memory"
+                ));
             }
         }
     }

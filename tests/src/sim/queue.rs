@@ -34,7 +34,7 @@ impl Queue {
         done: &watch::Sender<bool>,
     ) -> Self {
         if let Err(error) = configure_queue(admin, plan).await {
-            world.broken(format!("cannot configure the share group: {error}"));
+            world.record_violation(format!("cannot configure the share group: {error}"));
         }
         let model = Model::default();
         for id in (WORKERS_FROM..).take(plan.workers as usize) {
@@ -67,22 +67,24 @@ impl Queue {
         };
         if timeout(2 * TIMEOUT, drained).await.is_err() {
             let queues = admin.describe_queues(WORKERS).await;
-            return world
-                .broken(format!("the share group does not finish all records: {queues:?}"));
+            return world.record_violation(format!(
+                "the share group does not finish all records: {queues:?}"
+            ));
         }
-        let letters = read(
+        let dead_letters = read(
             world,
             admin,
             partitions_of(DEAD_LETTERS, 1).collect(),
             Isolation::ReadUncommitted,
         )
         .await;
-        let letters =
-            letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
-        let broken = events(EVENTS)
-            .filter_map(|of| self.model.violation(log(&of), &letters, self.plan.has_key_order));
+        let dead_letters =
+            dead_letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
+        let broken = events(EVENTS).filter_map(|of| {
+            self.model.violation(log(&of), &dead_letters, self.plan.has_key_order)
+        });
         for what in broken {
-            world.broken(what);
+            world.record_violation(what);
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) async fn converge(world: &World, admin: &Admin, max_wait: Duration) {
     let limit = Instant::now() + max_wait;
     while let Err(why) = compare_all(world, admin).await {
         if Instant::now() >= limit {
-            return world.broken(format!("the replicas do not converge: {why}"));
+            return world.record_violation(format!("the replicas do not converge: {why}"));
         }
         sleep(Duration::from_millis(500)).await;
     }
@@ -56,7 +56,7 @@ pub(super) async fn sync(world: &World) {
     let limit = Instant::now() + SYNCING;
     while let Some(why) = unsynced(world) {
         if Instant::now() >= limit {
-            return world.broken(why);
+            return world.record_violation(why);
         }
         sleep(Duration::from_millis(300)).await;
     }

@@ -131,7 +131,7 @@ async fn run_to_the_end(
         tokio::select! {
             biased;
             logs = workload.finish(world, plan.is_long) => *found = logs,
-            () = fleet.supervise(Instant::now() + 10 * TIMEOUT) => world.broken("the run does not end"),
+            () = fleet.supervise(Instant::now() + 10 * TIMEOUT) => world.record_violation("the run does not end"),
         }
     }
     fleet.stop().await;

@@ -356,7 +356,9 @@ impl Store for Access {
             });
         }
         if *state.sent.entry(owned.clone()).or_insert_with(|| content.clone()) != content {
-            self.bucket.history.log_event(Event::Broken(format!("{key} stands for two contents")));
+            self.bucket
+                .history
+                .log_event(Event::Violation(format!("{key} stands for two contents")));
         }
         drop(state);
         Box::pin(self.request((PUT, key), move |objects| {

@@ -110,7 +110,7 @@ impl Workload {
     pub(super) async fn begin(world: &World, plan: &Plan) -> Self {
         let admin = Admin::new(world.cluster(OPERATOR));
         if let Err(error) = make_topics(&admin, plan.retention).await {
-            world.broken(format!("cannot create the topics: {error}"));
+            world.record_violation(format!("cannot create the topics: {error}"));
         }
         set_transaction_version(world, &admin, plan).await;
         let until = Instant::now() + plan.length;
@@ -159,20 +159,20 @@ impl Workload {
     }
 
     /// Waits until all clients have received what they were guaranteed, and returns the contents of
-    /// the logs. `is_calm` is true if the last fault ended long ago.
-    pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
+    /// the logs. `is_quiescent` is true if the last fault ended long ago.
+    pub(super) async fn finish(mut self, world: &World, is_quiescent: bool) -> Found {
         // Dropping the set ends the task.
         let mut operator_tasks = JoinSet::new();
         operator_tasks.spawn(elect_uncleanly(world.clone()));
         let settled = async { while self.writers.join_next().await.is_some() {} };
         if timeout(TIMEOUT, settled).await.is_err() {
-            world.broken("a writer hangs");
+            world.record_violation("a writer hangs");
         }
         if timeout(TIMEOUT, &mut self.tenant).await.is_err() {
-            world.broken("the tenant hangs");
+            world.record_violation("the tenant hangs");
         }
         if timeout(2 * TIMEOUT, &mut self.operator).await.is_err() {
-            world.broken("the operator hangs");
+            world.record_violation("the operator hangs");
         }
         replicas::converge(world, &self.admin, HEALING).await;
         if world.shape.roles.len() > 1 {
@@ -183,19 +183,22 @@ impl Workload {
         let Some(logs) = read(world, &self.admin, all, Isolation::ReadUncommitted).await else {
             return Found::default();
         };
-        world.durability.set_calm(is_calm);
+        world.durability.set_quiescent(is_quiescent);
         let last = last_records(&logs);
         match timeout(TIMEOUT, &mut self.reader).await {
             Ok(Ok(mut reader)) => {
                 if !reader.read_to(&last, TIMEOUT).await {
-                    world.broken("a reader does not reach the ends of the logs");
+                    world.record_violation("a reader does not reach the ends of the logs");
                 }
             }
-            Ok(Err(_)) | Err(_) => world.broken("a reader hangs"),
+            Ok(Err(_)) | Err(_) => world.record_violation("a reader hangs"),
         }
         for group in &self.groups {
             if timeout(TIMEOUT, drained(&self.admin, group.name, &last)).await.is_err() {
-                world.broken(format!("group {} does not commit the ends of the logs", group.name));
+                world.record_violation(format!(
+                    "group {} does not commit the ends of the logs",
+                    group.name
+                ));
             }
         }
         OptionFuture::from(self.queue.as_ref().map(|it| it.finish(world, &self.admin, &logs)))
@@ -203,7 +206,7 @@ impl Workload {
         let copied = match self.reader_of_copies.take() {
             Some(reader) => {
                 if timeout(TIMEOUT, reader).await.is_err() {
-                    world.broken("the reader of the copies hangs");
+                    world.record_violation("the reader of the copies hangs");
                 }
                 self.copies(world, &last).await
             }
@@ -212,9 +215,9 @@ impl Workload {
         self.done.send_replace(true);
         let left = async { while self.members.join_next().await.is_some() {} };
         if timeout(TIMEOUT, left).await.is_err() || timeout(TIMEOUT, self.watcher).await.is_err() {
-            world.broken("a member hangs");
+            world.record_violation("a member hangs");
         }
-        world.durability.set_calm(false);
+        world.durability.set_quiescent(false);
         delete_all_topics(world, &self.admin).await;
         replicas::sync(world).await;
         Found { written: logs, copied }
@@ -223,7 +226,7 @@ impl Workload {
     /// Waits until everything is copied, and returns the committed copies.
     async fn copies(&self, world: &World, last: &[(TopicPartition, Position)]) -> Logs {
         if timeout(TIMEOUT, drained(&self.admin, COPIERS, last)).await.is_err() {
-            world.broken("the copiers do not copy all records");
+            world.record_violation("the copiers do not copy all records");
         }
         for of in events(COPIES) {
             world.log_event(Event::Note(replicas::describe(world, &of)));
@@ -239,7 +242,7 @@ async fn set_transaction_version(world: &World, admin: &Admin, plan: &Plan) {
     if plan.copiers > 0
         && let Err(error) = admin.update_features(&[level], UpgradeType::SafeDowngrade, false).await
     {
-        world.broken(format!("cannot set transaction.version: {error}"));
+        world.record_violation(format!("cannot set transaction.version: {error}"));
     }
 }
 
@@ -292,7 +295,7 @@ async fn watch_commits(
                 let committed = committed.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
                 let offsets = committed.collect();
                 world.durability.guarantee_commits(&world, group.name, &offsets);
-                world.log_event(Event::Told { group: group.name, requested_at, offsets });
+                world.log_event(Event::OffsetsFetched { group: group.name, requested_at, offsets });
             }
         }
         sleep(Duration::from_millis(1_500)).await;
@@ -309,8 +312,8 @@ pub(super) async fn read(
 ) -> Option<Logs> {
     match timeout(TIMEOUT, read_to_ends(world, admin, all, isolation)).await {
         Ok(Ok(logs)) => return Some(logs),
-        Ok(Err(error)) => world.broken(format!("cannot read the logs: {error}")),
-        Err(_) => world.broken("cannot read the logs to their ends in time"),
+        Ok(Err(error)) => world.record_violation(format!("cannot read the logs: {error}")),
+        Err(_) => world.record_violation("cannot read the logs to their ends in time"),
     }
     None
 }
@@ -381,7 +384,7 @@ pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition,
 async fn delete_all_topics(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, METRICS].map(topic);
     if let Err(error) = admin.delete_topics(&topics).await {
-        return world.broken(format!("cannot delete the topics: {error}"));
+        return world.record_violation(format!("cannot delete the topics: {error}"));
     }
     let max_wait = Instant::now() + HEALING;
     loop {
@@ -394,7 +397,7 @@ async fn delete_all_topics(world: &World, admin: &Admin) {
             return;
         }
         if Instant::now() >= max_wait {
-            return world.broken(format!("deleted topics have folders left: {left:?}"));
+            return world.record_violation(format!("deleted topics have folders left: {left:?}"));
         }
     }
 }

@@ -119,8 +119,8 @@ impl World {
     }
 
     /// Records that a guarantee was broken.
-    pub(super) fn broken(&self, what: impl Into<String>) {
-        self.log_event(Event::Broken(what.into()));
+    pub(super) fn record_violation(&self, what: impl Into<String>) {
+        self.log_event(Event::Violation(what.into()));
     }
 
     /// Returns the current date.

@@ -192,7 +192,7 @@ async fn polled_until(
     let started = wait::now();
     while !is_met() {
         assert!(started.elapsed() < LIMIT, "timed out waiting for {what}");
-        events.note(consumer.poll(TURN).await.expect("the poll succeeds"));
+        events.add_records(consumer.poll(TURN).await.expect("the poll succeeds"));
     }
 }
 
@@ -255,7 +255,7 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
 }
 
 async fn poll_once(consumer: &mut Consumer, events: &EventLog) {
-    events.note(consumer.poll(TURN).await.expect("the poll succeeds"));
+    events.add_records(consumer.poll(TURN).await.expect("the poll succeeds"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use sapwood_tests::process::{
-    Child, Properties, binary, is_serving, ran, remove_inherited_settings, wait,
+    Child, Properties, binary, is_serving, remove_inherited_settings, run_checked, wait,
 };
 use tempfile::TempDir;
 
@@ -30,7 +30,7 @@ fn start(dir: &TempDir, launcher: &str) -> Child {
 
 fn send(child: &Child, signal: &str) {
     let kill = format!("kill -{signal} {}", child.pid());
-    ran("kill", Command::new("sh").args(["-c", &kill]), LIMIT).expect("the signal is sent");
+    run_checked("kill", Command::new("sh").args(["-c", &kill]), LIMIT).expect("the signal is sent");
 }
 
 fn assert_stops_for(mut child: Child, signal: &str) {

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use sapwood_tests::peers::python_packages;
-use sapwood_tests::process::{Child, Sapwood, ran, sapwood_command, wait, workspace};
+use sapwood_tests::process::{Child, Sapwood, run_checked, sapwood_command, wait, workspace};
 
 const TOPIC: &str = "numbers";
 const GROUP: &str = "readers";
@@ -87,7 +87,7 @@ fn changes(assignor: &str) {
     };
     let mut create = sapwood_command().expect("the binary");
     create.args(["topic", "create", TOPIC, "-p", "6", "-b", &readers.bootstrap]);
-    ran("topic create", &mut create, LIMIT).expect("the topic");
+    run_checked("topic create", &mut create, LIMIT).expect("the topic");
     let count = 25_000;
     let mut fill = readers.command(&["fill", "0", &count.to_string()]);
     let mut filling =

@@ -2,7 +2,7 @@
 //! tagged fields with default values.
 
 use sapwood_tests::peers::{Broker, debian::Root};
-use sapwood_tests::process::{AccessLog, Child, ran, wait};
+use sapwood_tests::process::{AccessLog, Child, run_checked, wait};
 use std::fmt::Write as _;
 use std::fs;
 use std::process::Command;
@@ -34,7 +34,7 @@ impl Kcat {
     }
 
     fn run(&self, arguments: &[&str]) -> String {
-        ran("kcat", &mut self.command(arguments), LIMIT).expect("kcat succeeds")
+        run_checked("kcat", &mut self.command(arguments), LIMIT).expect("kcat succeeds")
     }
 
     /// Writes the lines of `log` from a file, as `key<tab>line`.

@@ -3,7 +3,7 @@
 use sapwood_tests::examples::page;
 use sapwood_tests::peers::debian::Root;
 use sapwood_tests::peers::{Broker, maven};
-use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, ran, run_sapwood, wait};
+use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, run_checked, run_sapwood, wait};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read, Write};
@@ -193,7 +193,8 @@ min-distance=1
     fs::write(dir.path().join("burrow.toml"), config).expect("write the configuration");
     let kcat = |arguments: &[&str]| -> String {
         let mut command = root.command("usr/bin/kcat");
-        ran("kcat", command.args(["-b", &bootstrap]).args(arguments), LIMIT).expect("kcat succeeds")
+        run_checked("kcat", command.args(["-b", &bootstrap]).args(arguments), LIMIT)
+            .expect("kcat succeeds")
     };
     let lines = dir.path().join("lines");
     fs::write(&lines, "one\ntwo\nthree\n").expect("write lines");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sapwood_tests::fixtures::laptop::Laptop;
 use sapwood_tests::peers::browser_script;
-use sapwood_tests::process::{ran, target_dir, wait, workspace};
+use sapwood_tests::process::{run_checked, target_dir, wait, workspace};
 
 /// The time that the chart of the lag covers.
 const EXPOSURE: Duration = Duration::from_secs(300);
@@ -22,6 +22,6 @@ fn the_picture_of_the_readme_shows_records_and_lag() {
     let demo = laptop.start("dev --demo");
     wait::pause(EXPOSURE);
     browser.arg(demo.fact("console")).arg(picture);
-    ran("the browser", &mut browser, Duration::from_secs(300)).expect("a picture");
+    run_checked("the browser", &mut browser, Duration::from_secs(300)).expect("a picture");
     demo.stop();
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use sapwood_tests::peers::apache::{self, ApacheKafka};
-use sapwood_tests::process::{Properties, Sapwood, ran, workspace};
+use sapwood_tests::process::{Properties, Sapwood, run_checked, workspace};
 
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -34,5 +34,5 @@ fn sloppy_requests_mean_the_same_as_in_kafka_except_for_the_listed_differences()
         .arg(apache::jars()?.join(format!("kafka-clients-{}.jar", apache::VERSION)))
         .arg(kafka.properties().address().to_string())
         .arg(sapwood.address().to_string());
-    ran("the comparison", &mut python, LIMIT).map(drop)
+    run_checked("the comparison", &mut python, LIMIT).map(drop)
 }

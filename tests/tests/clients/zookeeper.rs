@@ -11,7 +11,7 @@ use client::admin::{CommittedOffset, NewTopic};
 use client::producer::Record;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use sapwood_tests::peers::{Peer, apache, maven};
-use sapwood_tests::process::{Child, Cluster, Sapwood, ran, wait};
+use sapwood_tests::process::{Child, Cluster, Sapwood, run_checked, wait};
 use sapwood_tests::test_client::{TestClient, partitions_of};
 use sapwood_tests::zookeeper::{ZkClient, address, enable};
 use tempfile::{NamedTempFile, TempDir};
@@ -33,7 +33,7 @@ fn tool(release: &str, line: &str) -> Command {
 /// Runs an admin tool with `--zookeeper`, and returns its output.
 fn administer(release: &str, zookeeper: &str, line: &str) -> String {
     let mut command = tool(release, &format!("kafka.admin.{line} --zookeeper {zookeeper}"));
-    ran(line, &mut command, LIMIT).expect(line)
+    run_checked(line, &mut command, LIMIT).expect(line)
 }
 
 fn assert_has(output: &str, parts: &[&str]) {
@@ -151,7 +151,8 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
         assert!(ended.status.success(), "{ended:?}");
     }
     let read_currently = |line: &str| {
-        let output = ran("a consumer", &mut current("consumer.ConsoleConsumer", line), LIMIT);
+        let output =
+            run_checked("a consumer", &mut current("consumer.ConsoleConsumer", line), LIMIT);
         numbers(&output.expect("the consumer ends"))
     };
     let zookeeper = address(&broker).to_string();
@@ -226,7 +227,7 @@ async fn the_consumer_of_logstashs_old_input_reads_resumes_and_resets() {
         let mut input = Peer::old_logstash_input().expect("the consumer").into_command();
         input.arg(address(&broker).to_string()).args(options.split(' '));
         input.arg(expected.len().to_string());
-        let output = ran(options, &mut input, LIMIT).expect("the consumer ends");
+        let output = run_checked(options, &mut input, LIMIT).expect("the consumer ends");
         assert_eq!(numbers(&output), Vec::from_iter(expected.clone()), "{options}: {output}");
         await_commits(&kafka, "logstash", expected.end.into()).await;
     }
@@ -242,7 +243,7 @@ async fn storms_spout_continues_from_the_offsets_that_it_has_stored() {
         write(&kafka, &topic, written.clone()).await;
         let mut spout = Peer::storm_spout().expect("Storm").into_command();
         spout.args(["127.0.0.1", &address(&broker).port().to_string(), "logs", "20"]);
-        let output = ran("the spout", &mut spout, LIMIT).expect("the spout ends");
+        let output = run_checked("the spout", &mut spout, LIMIT).expect("the spout ends");
         assert_eq!(numbers(&output), Vec::from_iter(written), "{output}");
         broker.kill();
         broker.restart().expect("the broker returns");

@@ -21,7 +21,7 @@ use sapwood_tests::hostile::{PASSWORD, Ports, Tenant, USER, authorization};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::Peer;
 use sapwood_tests::process::{
-    Cgroup, Properties, Sapwood, binary, http, is_serving, peak_bytes, ran, resident_bytes,
+    Cgroup, Properties, Sapwood, binary, http, is_serving, peak_bytes, resident_bytes, run_checked,
     run_sapwood, wait,
 };
 use sapwood_tests::raw_client::{RawClient, frame, one_record_of};
@@ -173,7 +173,7 @@ fn run_real(peers: &[Peer], address: SocketAddr, prefix: &str, counts: Counts, r
             for count in [counts.jobs, counts.groups, counts.transactional_ids, readers] {
                 command.arg(count.to_string());
             }
-            scope.spawn(move || ran("the clients", &mut command, LIMIT).expect("no error"));
+            scope.spawn(move || run_checked("the clients", &mut command, LIMIT).expect("no error"));
         }
     });
 }

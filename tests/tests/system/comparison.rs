@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{binary, build, ran, remove_inherited_settings, workspace};
+use sapwood_tests::process::{binary, build, remove_inherited_settings, run_checked, workspace};
 
 /// The first run of a suite may build librdkafka or inferno.
 const LIMIT: Duration = Duration::from_secs(1800);
@@ -70,7 +70,7 @@ fn run_briefly(suite: &str) {
     compare.args([suite, "--brief", "--program"]).arg(binary().expect("the binary"));
     compare.arg("--null-broker").arg(null_broker());
     remove_inherited_settings(&mut compare);
-    let output = ran("bench/compare", &mut compare, LIMIT).expect("the suite runs");
+    let output = run_checked("bench/compare", &mut compare, LIMIT).expect("the suite runs");
     let rows = output.lines().filter(|line| line.starts_with('|'));
     assert!(rows.count() > 2, "the table has no figures\n{output}");
 }

@@ -4,8 +4,8 @@
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::packages::{Packages, Packed};
 use sapwood_tests::process::{
-    Child, CmdOutput, Properties, Sapwood, binary, free_port, ran, sapwood_command, signal, wait,
-    wait_until_serving, workspace,
+    Child, CmdOutput, Properties, Sapwood, binary, free_port, run_checked, sapwood_command, signal,
+    wait, wait_until_serving, workspace,
 };
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -27,13 +27,17 @@ fn unit() -> PathBuf {
 fn licences_are_listed_for_the_given_target() {
     let script = workspace().join("packaging/third-party");
     for target in ["x86_64-unknown-linux-musl", "aarch64-unknown-linux-musl"] {
-        let output = ran("third-party", Command::new(&script).arg(target), LIMIT).expect(target);
+        let output =
+            run_checked("third-party", Command::new(&script).arg(target), LIMIT).expect(target);
         assert!(output.contains("\nlibmimalloc-sys "), "{target}: {output:.400}");
         assert!(!output.contains("\nserde_derive "), "{target}: macros are not linked");
     }
-    assert!(ran("third-party", &mut Command::new(&script), LIMIT).is_err(), "a target is required");
+    assert!(
+        run_checked("third-party", &mut Command::new(&script), LIMIT).is_err(),
+        "a target is required"
+    );
     let mut build = Command::new(workspace().join("packaging/build"));
-    let refused = ran("packaging/build", build.env("TARGET", "riscv").arg("image"), LIMIT);
+    let refused = run_checked("packaging/build", build.env("TARGET", "riscv").arg("image"), LIMIT);
     assert!(refused.is_err(), "a target unknown to Debian must be rejected");
 }
 
@@ -88,11 +92,15 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
         "/etc/needrestart/conf.d/sapwood.conf\n/etc/sapwood/server.properties\n"
     );
     let mut sums = Command::new("md5sum");
-    ran("md5sum", sums.current_dir(&root).args(["--check", "DEBIAN/md5sums"]), LIMIT)
+    run_checked("md5sum", sums.current_dir(&root).args(["--check", "DEBIAN/md5sums"]), LIMIT)
         .expect("the checksums match");
     for script in ["postinst", "prerm", "postrm"] {
-        ran(script, Command::new("sh").arg("-n").arg(root.join("DEBIAN").join(script)), LIMIT)
-            .expect("the script parses");
+        run_checked(
+            script,
+            Command::new("sh").arg("-n").arg(root.join("DEBIAN").join(script)),
+            LIMIT,
+        )
+        .expect("the script parses");
     }
     let bytes =
         |packages: &Packages| fs::read(packages.deb().expect("the deb")).expect("a package");
@@ -172,7 +180,7 @@ fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
     // container.
     let dir = tempfile::tempdir().expect("a directory");
     let program = dir.path().join("sapwood");
-    ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
+    run_checked("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
         .expect("a copy");
     let check =
         || CmdOutput::by(Command::new(&program).args(&words[1..])).expect("sapwood runs").code;

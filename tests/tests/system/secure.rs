@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use sapwood_tests::authority::text;
 use sapwood_tests::fixtures::secured::sapwood;
-use sapwood_tests::process::{CmdOutput, binary, ran};
+use sapwood_tests::process::{CmdOutput, binary, run_checked};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
@@ -21,7 +21,7 @@ fn the_group_of_the_service_can_read_the_files_of_a_broker_but_no_other_secrets(
     let folder = dir.path().join("safe");
     let program = dir.path().join("sapwood");
     sapwood(&format!("server secure {} --group {SERVICE}", text(&folder)));
-    ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
+    run_checked("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
         .expect("a copy");
     let mut check = Command::new(program);
     check.env_clear().uid(SERVICE).gid(SERVICE).args(["server", "check-config", "--strict"]);

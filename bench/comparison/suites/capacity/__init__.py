@@ -54,7 +54,7 @@ class Run:
     def create(self):
         """Creates the topics (CreateTopics v2), and waits until their leaders serve them."""
         began, done = time.monotonic(), 0
-        with wire.connect(self.cluster.nodes[0].port, leaders.PATIENCE_SECONDS) as connection:
+        with wire.connect(self.cluster.nodes[0].port, leaders.TIMEOUT_SECONDS) as connection:
             for chunk in leaders.chunks(self.topics, 2500):
                 each = [wire.text(topic) + struct.pack(">ihii", 1, NODES, 0, 0) for topic in chunk]
                 answer = wire.ask(connection, wire.CREATE_TOPICS, 2, array(each) + struct.pack(">ib", 600_000, 0))

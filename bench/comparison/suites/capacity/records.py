@@ -11,7 +11,7 @@ import time
 from typing import NamedTuple
 
 from ... import leaders, wire
-from ...leaders import PATIENCE_SECONDS, array
+from ...leaders import TIMEOUT_SECONDS, array
 
 FETCH = 1
 VALUE_BYTES = 100
@@ -58,7 +58,7 @@ class Producer:
     def finish(self):
         """Stops after all records are acknowledged, and returns them."""
         self.stopping.set()
-        if not self.results.poll(PATIENCE_SECONDS):
+        if not self.results.poll(TIMEOUT_SECONDS):
             sys.exit(f"{self.nodes[0].name} does not acknowledge all records")
         return self.results.recv()
 
@@ -96,7 +96,7 @@ class Producer:
         while True:
             records = self.take(id)
             try:
-                connection = connection or wire.connect(self.nodes[id - 1].port, PATIENCE_SECONDS)
+                connection = connection or wire.connect(self.nodes[id - 1].port, TIMEOUT_SECONDS)
                 self.produce(connection, records)
             except OSError:
                 connection = None
@@ -132,7 +132,7 @@ class Producer:
 def read(nodes, topics):
     """Reads each topic from its leader, and waits for those that are not ready. Returns the sequence at each offset, by topic."""
     logs = {topic: {} for topic in topics}
-    end = time.monotonic() + PATIENCE_SECONDS
+    end = time.monotonic() + TIMEOUT_SECONDS
     for chunk in leaders.chunks(topics):
         while chunk:
             known = leaders.partitions(nodes[0], chunk)
@@ -149,7 +149,7 @@ def read(nodes, topics):
 def fetch(node, logs):
     """Adds the next records to each log (Fetch v4). Returns the topics that are read up to their high watermark."""
     each = [wire.text(topic) + struct.pack(">iiqi", 1, 0, len(log), 1 << 20) for topic, log in logs.items()]
-    with wire.connect(node.port, PATIENCE_SECONDS) as connection:
+    with wire.connect(node.port, TIMEOUT_SECONDS) as connection:
         answer = wire.ask(connection, FETCH, 4, struct.pack(">iiiib", -1, 0, 0, 8 << 20, 0) + array(each))
     answer.int32()
     done = set()

@@ -85,7 +85,7 @@ class Dimension:
     def connect(self, leader):
         """Connects to the leader of the busy topic, and waits until it takes records."""
         self.broker = leader
-        self.connection = self.trial.cleanup.enter_context(wire.connect(leader.port, requests.PATIENCE_SECONDS))
+        self.connection = self.trial.cleanup.enter_context(wire.connect(leader.port, requests.TIMEOUT_SECONDS))
         requests.with_retries(self.produce)
 
     def restart(self):

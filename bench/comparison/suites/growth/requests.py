@@ -12,7 +12,7 @@ CREATE_PARTITIONS, INCREMENTAL_ALTER_CONFIGS, SHARE_GROUP_HEARTBEAT, SHARE_FETCH
 LITERAL, PREFIXED = b"\x03", b"\x04"
 # The errors of a partition or a coordinator that is not ready yet.
 NOT_READY = (3, 5, 6, 14, 15, 16, 19, 100)
-PATIENCE_SECONDS = 300
+TIMEOUT_SECONDS = 300
 # The number of requests in flight, or of items in a request, while the state grows.
 CHUNK = 100
 
@@ -29,7 +29,7 @@ def check(error, what):
 
 def with_retries(send):
     """Repeats `send` until the broker is ready for it, and returns its result."""
-    end = time.monotonic() + PATIENCE_SECONDS
+    end = time.monotonic() + TIMEOUT_SECONDS
     while True:
         try:
             return send()

@@ -77,13 +77,17 @@ struct Join {
     since: Instant,
     assigned: usize,
     total: Duration,
-    round: Duration,
+    in_interval: Duration,
 }
 
 impl Joins {
     fn new() -> Self {
-        let join =
-            Join { since: clock::now(), assigned: 0, total: Duration::ZERO, round: Duration::ZERO };
+        let join = Join {
+            since: clock::now(),
+            assigned: 0,
+            total: Duration::ZERO,
+            in_interval: Duration::ZERO,
+        };
         Self(Arc::new(Mutex::new(join)))
     }
 }
@@ -94,7 +98,7 @@ impl RebalanceListener for Joins {
         if join.assigned == 0 {
             let took = join.since.elapsed();
             join.total += took;
-            join.round += took;
+            join.in_interval += took;
         }
         join.assigned += partitions.len();
     }
@@ -192,7 +196,7 @@ impl Run {
                     output.line(progress(&self.pattern, reported, done, joins));
                     output.flush();
                 }
-                joins.0.lock().round = Duration::ZERO;
+                joins.0.lock().in_interval = Duration::ZERO;
                 reported = done;
             }
         }
@@ -250,7 +254,7 @@ fn subscribed(parsed: &Parsed, config: &Properties, joins: &Joins) -> Result<Con
 
 fn progress(pattern: &str, from: Progress, to: Progress, joins: &Joins) -> String {
     let span = to.at - from.at;
-    let joined = joins.0.lock().round;
+    let joined = joins.0.lock().in_interval;
     let fetching = span.saturating_sub(joined);
     let megabytes = (to.bytes - from.bytes) as f64 / MB;
     let count = (to.count - from.count) as f64;

@@ -43,7 +43,7 @@ async fn perform(args: &[String], output: &mut Output) -> u8 {
         return 0;
     }
     let Ok(parsed) = PARSER.parse(args, output) else { return 1 };
-    if let Some(message) = options::wrong(&parsed) {
+    if let Some(message) = options::usage_error(&parsed) {
         PARSER.print_error(message, output);
         return 1;
     }

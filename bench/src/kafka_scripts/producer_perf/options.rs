@@ -83,7 +83,7 @@ pub(super) const PARSER: Parser = Parser {
     )],
     commands: &[],
     titles_commands: false,
-    tells_defaults: true,
+    shows_defaults: true,
 };
 
 /// Returns the duration of each transaction, or `None` if transactions are not used. They are
@@ -104,7 +104,7 @@ pub(super) fn transaction(parsed: &Parsed, config: &mut Properties) -> Option<Du
 }
 
 /// Returns an error message if the arguments are invalid or contradict each other.
-pub(super) fn wrong(parsed: &Parsed) -> Option<&'static str> {
+pub(super) fn usage_error(parsed: &Parsed) -> Option<&'static str> {
     let number = |arg| parsed.number::<i64>(arg);
     let records = number(&NUM_RECORDS).unwrap_or(0);
     let sources =

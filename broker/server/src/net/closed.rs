@@ -52,7 +52,7 @@ pub(crate) enum Closed {
 
 impl From<io::Error> for Closed {
     fn from(error: io::Error) -> Self {
-        tls::why(&error).map_or(Self::Socket(error), Self::Handshake)
+        tls::explain_error(&error).map_or(Self::Socket(error), Self::Handshake)
     }
 }
 

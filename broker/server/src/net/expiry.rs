@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use client::tls::ends;
+use client::tls::earliest_expiry;
 use client::warnings::Certificate;
 use jiff::Timestamp;
 use rustls::pki_types::CertificateDer;
@@ -21,7 +21,7 @@ pub(super) struct Expiry {
 impl Expiry {
     /// Returns the earliest expiry of the certificates in a chain.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
-        Some(Self { expires_at: ends(chain)?, warned_at: None })
+        Some(Self { expires_at: earliest_expiry(chain)?, warned_at: None })
     }
 
     /// Returns the time until the expiry, or zero after it.

@@ -70,7 +70,7 @@ impl Authority {
 
     /// Returns when this authority's certificate among `trusted` expires, as the time since 1970.
     pub(super) fn ends_in(&self, trusted: &str) -> Option<Duration> {
-        client::tls::ends(&[self.certificate_in(trusted)?])
+        client::tls::earliest_expiry(&[self.certificate_in(trusted)?])
     }
 
     /// Returns these certificates without those of our other authorities. Those that the operator

@@ -101,7 +101,7 @@ const PARSER: Parser = Parser {
         },
     ],
     titles_commands: false,
-    tells_defaults: true,
+    shows_defaults: true,
 };
 
 fn run(args: Vec<String>) -> ExitCode {

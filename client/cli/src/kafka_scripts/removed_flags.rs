@@ -16,9 +16,9 @@ enum FlagStatus {
     /// The argument has the addresses of ZooKeeper after this prefix. They lead to the brokers.
     Zookeeper(&'static str),
     /// The option has no argument, and no effect in these scripts.
-    IdleFlag(&'static [&'static str]),
+    IgnoredFlag(&'static [&'static str]),
     /// The option has an argument, and no effect in this script.
-    IdleValue(&'static str),
+    IgnoredValue(&'static str),
 }
 
 const BOOTSTRAP: &str = "bootstrap-server";
@@ -30,17 +30,17 @@ const REMOVED: &[(&str, FlagStatus)] = &[
     ("authorizer-properties", FlagStatus::Zookeeper("zookeeper.connect=")),
     ("broker-list", FlagStatus::Renamed(BOOTSTRAP)),
     ("whitelist", FlagStatus::Renamed("include")),
-    ("new-consumer", FlagStatus::IdleFlag(CONSUMERS)),
-    ("new-producer", FlagStatus::IdleFlag(&["kafka-console-producer"])),
-    ("old-producer", FlagStatus::IdleFlag(&["kafka-console-producer"])),
-    ("force", FlagStatus::IdleFlag(&["kafka-topics", "kafka-configs"])),
-    ("authorizer", FlagStatus::IdleValue("kafka-acls")),
-    ("queue-size", FlagStatus::IdleValue("kafka-console-producer")),
-    ("queue-enqueuetimeout-ms", FlagStatus::IdleValue("kafka-console-producer")),
-    ("threads", FlagStatus::IdleValue("kafka-consumer-perf-test")),
-    ("num-fetch-threads", FlagStatus::IdleValue("kafka-consumer-perf-test")),
-    ("offsets", FlagStatus::IdleValue("kafka-get-offsets")),
-    ("max-wait-ms", FlagStatus::IdleValue("kafka-get-offsets")),
+    ("new-consumer", FlagStatus::IgnoredFlag(CONSUMERS)),
+    ("new-producer", FlagStatus::IgnoredFlag(&["kafka-console-producer"])),
+    ("old-producer", FlagStatus::IgnoredFlag(&["kafka-console-producer"])),
+    ("force", FlagStatus::IgnoredFlag(&["kafka-topics", "kafka-configs"])),
+    ("authorizer", FlagStatus::IgnoredValue("kafka-acls")),
+    ("queue-size", FlagStatus::IgnoredValue("kafka-console-producer")),
+    ("queue-enqueuetimeout-ms", FlagStatus::IgnoredValue("kafka-console-producer")),
+    ("threads", FlagStatus::IgnoredValue("kafka-consumer-perf-test")),
+    ("num-fetch-threads", FlagStatus::IgnoredValue("kafka-consumer-perf-test")),
+    ("offsets", FlagStatus::IgnoredValue("kafka-get-offsets")),
+    ("max-wait-ms", FlagStatus::IgnoredValue("kafka-get-offsets")),
 ];
 
 /// A script, as far as its removed options depend on it.
@@ -121,7 +121,7 @@ impl Tool<'_> {
             *removed == name && self.had(*status) && !(self.knows)(name)
         })?;
         let (value, after) = match (status, attached) {
-            (FlagStatus::IdleFlag(_), _) => ("", after),
+            (FlagStatus::IgnoredFlag(_), _) => ("", after),
             (_, Some(value)) => (value, after),
             (_, None) => after.split_first().map(|(value, after)| (value.as_str(), after))?,
         };
@@ -136,8 +136,8 @@ impl Tool<'_> {
         match status {
             FlagStatus::Renamed(new) => (self.knows)(new),
             FlagStatus::Zookeeper(_) => (self.knows)(BOOTSTRAP),
-            FlagStatus::IdleFlag(scripts) => scripts.contains(&self.script),
-            FlagStatus::IdleValue(script) => script == self.script,
+            FlagStatus::IgnoredFlag(scripts) => scripts.contains(&self.script),
+            FlagStatus::IgnoredValue(script) => script == self.script,
         }
     }
 }

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn paint_takes_no_room_and_an_escaped_character_takes_six_columns() {
+    fn colors_have_no_width_and_an_escaped_character_takes_six_columns() {
         let text = format!("{} ok", painted(Tone::Bad, "wrong"));
         assert_eq!(text_width(&text), 8);
         assert_eq!(wrap(&text, 8, 0), text);

@@ -402,7 +402,7 @@ fn a_mention_that_would_change_its_meaning_is_accepted_only_in_stored_schemas() 
 }
 
 #[test]
-fn a_failed_branch_takes_back_the_verdicts_that_assumed_it() {
+fn a_failed_branch_invalidates_the_results_that_assumed_it() {
     let b = record("B", &[r#"a: ["null","A"]"#]);
     let a = |x: &str| record("A", &[format!("b: {b}"), format!(r#"x: "{x}""#)]);
     let top = |f: String| record("T", &[&format!("f: {f}"), r#"g: "B""#]);

@@ -95,7 +95,7 @@ fn a_drained_broker_is_replaced_by_the_least_loaded_ones() {
 }
 
 #[test]
-fn a_broker_cannot_be_drained_if_no_other_broker_has_room() {
+fn a_broker_cannot_be_drained_if_no_other_broker_has_free_space() {
     let drain = |headroom| {
         let mut brokers = brokers("---");
         brokers[2].headroom = Some(headroom);
@@ -238,7 +238,7 @@ fn disk(number: usize, capacity: u64, headroom: u64, sizes: &[u64]) -> Disk {
 }
 
 #[test]
-fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
+fn a_new_disk_gets_a_share_that_matches_its_capacity_and_free_space() {
     let moved = |capacity, headroom| {
         let disks = [disk(0, 100, 999, &[10; 12]), disk(1, capacity, headroom, &[])];
         balance_disks(&disks).len()
@@ -247,7 +247,7 @@ fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
 }
 
 #[test]
-fn a_drained_disk_fills_the_emptiest_disks_that_have_room() {
+fn a_drained_disk_fills_the_emptiest_disks_that_have_free_space() {
     let targets = |headroom| {
         let others = [disk(1, 100, 20, &[20]), disk(2, 100, headroom, &[])];
         let moves = drain_disks(&[disk(0, 100, 0, &[10; 4])], &others).ok()?;

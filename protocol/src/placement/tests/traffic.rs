@@ -111,9 +111,9 @@ broker.state = state;
         let hot = with_traffic(cold.clone(), &rates);
         let planner = balanced(grown.clone(), hot.clone());
         assert_bytes_within_a_tenth(&planner);
-        let blind = Planner::new(grown.clone(), applied(&balanced(grown.clone(), cold), hot.clone()));
+        let without_traffic = Planner::new(grown.clone(), applied(&balanced(grown.clone(), cold), hot.clone()));
         let peak = |planner| each(planner, |load| load.traffic).into_iter().max();
-        prop_assert!(peak(&planner) <= peak(&blind));
+        prop_assert!(peak(&planner) <= peak(&without_traffic));
 
         let mut after = applied(&planner, hot);
         for (Partition { traffic, .. }, percent) in after.iter_mut().zip(noise.iter().cycle()) {

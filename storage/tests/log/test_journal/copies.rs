@@ -13,13 +13,13 @@ use crate::support::mem_disk;
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// A log dir at one moment.
-struct Moment {
+struct Snapshot {
     files: Files,
     /// The records of each log, including those that a compaction has removed.
     written: [BTreeMap<Offset, i64>; LOGS],
 }
 
-impl Moment {
+impl Snapshot {
     fn of(machine: &Machine) -> Self {
         let root = Path::new("data");
         let mut files = Files::new();
@@ -57,13 +57,13 @@ fn disk_with(files: impl Iterator<Item = (PathBuf, Vec<u8>)>) -> MemDisk {
     disk
 }
 
-/// Returns a machine and two of its moments. The later one follows a power cut in a third of the
+/// Returns a machine and two snapshots of it. The later one follows a power cut in a third of the
 /// cases, and a restart in another.
-fn history(seed: u64) -> (Machine, Moment, Moment) {
+fn history(seed: u64) -> (Machine, Snapshot, Snapshot) {
     let mut machine = Machine { topics: Some([0; LOGS]), ..Machine::new(seed) };
     let mut process = machine.restart("new");
     machine.run(&mut process, 1 + seed as usize % 23).expect("no fault");
-    let earlier = Moment::of(&machine);
+    let earlier = Snapshot::of(&machine);
     if seed % 3 == 1 {
         machine.disk.kill();
         process = machine.restart("between the copies");
@@ -72,7 +72,7 @@ fn history(seed: u64) -> (Machine, Moment, Moment) {
     if seed % 3 == 2 {
         machine.disk.crash(seed);
     }
-    let later = Moment::of(&machine);
+    let later = Snapshot::of(&machine);
     (machine, earlier, later)
 }
 

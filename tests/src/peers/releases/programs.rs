@@ -2,7 +2,7 @@
 
 use super::{Releases, is_at_least};
 use crate::peers::{commands, conda, install};
-use crate::process::ran;
+use crate::process::run_checked;
 use anyhow::{Context, Result};
 use std::fs;
 use std::path::Path;
@@ -131,5 +131,6 @@ fn go_build(dir: &Path, files: &[(String, String)]) -> Result<()> {
     }
     let mut go = Command::new("go");
     go.current_dir(dir).env("GOTOOLCHAIN", "local").env("CGO_ENABLED", "0");
-    ran("go build", go.args(["build", "-mod=mod", "-trimpath", "."]), commands::LIMIT).map(drop)
+    run_checked("go build", go.args(["build", "-mod=mod", "-trimpath", "."]), commands::LIMIT)
+        .map(drop)
 }

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use super::namespaces::Namespaces;
 use super::network::Host;
 use crate::process::loop_fs::{ballast, shut_down};
-use crate::process::ran;
+use crate::process::run_checked;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -37,7 +37,11 @@ impl Disk {
         let disk = Self { namespaces: namespaces.clone(), image, path, hangs: false };
         disk.namespaces.run(|| {
             File::create(&disk.image)?.set_len(megabytes << 20).context("create the image")?;
-            ran("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-F"]).arg(&disk.image), LIMIT)
+            run_checked(
+                "mkfs.ext4",
+                Command::new("mkfs.ext4").args(["-q", "-F"]).arg(&disk.image),
+                LIMIT,
+            )
         })?;
         disk.mount()?;
         Ok(disk)
@@ -96,20 +100,21 @@ impl Disk {
 
     /// Restores the power. No process may be using the disk.
     pub fn power_on(&self) -> Result<()> {
-        self.namespaces.run(|| ran("umount", Command::new("umount").arg(&self.path), LIMIT))?;
+        self.namespaces
+            .run(|| run_checked("umount", Command::new("umount").arg(&self.path), LIMIT))?;
         self.mount()
     }
 
     fn mount(&self) -> Result<()> {
         let mut mount = Command::new("mount");
         mount.args(["-o", "loop"]).arg(&self.image).arg(&self.path);
-        self.namespaces.run(|| ran("mount", &mut mount, LIMIT)).map(drop)
+        self.namespaces.run(|| run_checked("mount", &mut mount, LIMIT)).map(drop)
     }
 
     fn freeze(&self, how: &str) -> Result<()> {
         let mut fsfreeze = Command::new("fsfreeze");
         fsfreeze.arg(how).arg(&self.path);
-        self.namespaces.run(|| ran("fsfreeze", &mut fsfreeze, LIMIT)).map(drop)
+        self.namespaces.run(|| run_checked("fsfreeze", &mut fsfreeze, LIMIT)).map(drop)
     }
 
     fn ballast(&self) -> PathBuf {

@@ -14,7 +14,7 @@ use anyhow::{Context, Result};
 
 /// A set of namespaces. Clones refer to the same namespaces.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux enters a place"))]
+#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux has namespaces"))]
 pub struct Namespaces {
     network: Arc<File>,
     mounts: Arc<File>,
@@ -37,7 +37,7 @@ impl Namespaces {
     }
 
     /// The same namespaces with a new, empty network.
-    pub(super) fn apart(&self) -> Result<Self> {
+    pub(super) fn with_new_network(&self) -> Result<Self> {
         let network = self.run(new_network);
         Ok(Self { network: Arc::new(network.context("a new network")?), ..self.clone() })
     }

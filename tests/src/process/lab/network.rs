@@ -13,7 +13,7 @@ use anyhow::{Context, Result};
 
 use super::machine::{CLIENTS, CONTROLLERS};
 use super::namespaces::Namespaces;
-use crate::process::ran;
+use crate::process::run_checked;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -85,7 +85,7 @@ impl Network {
 
     /// Connects a host to the router, and returns the namespaces in which the host's processes run.
     pub(super) fn connect(&self, Host(number): Host) -> Result<Namespaces> {
-        let host = self.router.apart()?;
+        let host = self.router.with_new_network()?;
         let end = format!("/proc/{}/fd/{}", std::process::id(), host.network());
         self.shell(&format!(
             "ip link add to-{number} type veth peer name eth0 netns {end}
@@ -160,7 +160,7 @@ impl Network {
         self.cut(BTreeSet::new())
     }
 
-    /// Drops all packets to a node's two ports, for good. Its outgoing connections still work.
+    /// Permanently drops all packets to a node's two ports. Its outgoing connections still work.
     pub fn block_ports(&self, host: Host) -> Result<()> {
         let rule = |port: u16| {
             format!("ip rule add to {} ipproto tcp dport {port} blackhole\n", host.ip())
@@ -178,7 +178,7 @@ impl Network {
     }
 
     /// Limits the bandwidth to a host. Most of the excess is dropped. `None` removes the limit.
-    pub fn narrow(&self, Host(number): Host, kilobits: Option<u32>) -> Result<()> {
+    pub fn limit_bandwidth(&self, Host(number): Host, kilobits: Option<u32>) -> Result<()> {
         self.shell(&match kilobits {
             Some(rate) => format!(
                 "tc qdisc replace dev to-{number} root tbf rate {rate}kbit burst 16kb limit 32kb"
@@ -193,6 +193,6 @@ impl Network {
 }
 
 fn shell(namespaces: &Namespaces, script: &str) -> Result<()> {
-    let run = || ran("ip (iproute2)", Command::new("sh").args(["-ec", script]), LIMIT);
+    let run = || run_checked("ip (iproute2)", Command::new("sh").args(["-ec", script]), LIMIT);
     namespaces.run(run).map(drop).with_context(|| script.to_owned())
 }

@@ -248,7 +248,9 @@ fn commits_that_went_back(
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
     for timed in evidence.events {
-        let Event::Told { group: name, requested_at, offsets } = &timed.event else { continue };
+        let Event::OffsetsFetched { group: name, requested_at, offsets } = &timed.event else {
+            continue;
+        };
         if *name != group.name {
             continue;
         }

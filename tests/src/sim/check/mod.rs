@@ -102,7 +102,7 @@ impl Evidence<'_> {
 /// Returns the violations that were reported during a run.
 pub(super) fn reported(events: &[Timed]) -> impl Iterator<Item = Violation> {
     events.iter().filter_map(|timed| match &timed.event {
-        Event::Broken(what) => {
+        Event::Violation(what) => {
             let found = format!("at {:.3} s: {what}", timed.at.as_secs_f64());
             Some(Violation { guarantee: "all checks during the run pass", found })
         }

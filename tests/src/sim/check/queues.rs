@@ -30,8 +30,8 @@ struct Entry {
     is_accepted: bool,
 }
 
-fn is_final(verdict: AcknowledgeType) -> bool {
-    matches!(verdict, AcknowledgeType::Accept | AcknowledgeType::Reject)
+fn is_final(acknowledge_type: AcknowledgeType) -> bool {
+    matches!(acknowledge_type, AcknowledgeType::Accept | AcknowledgeType::Reject)
 }
 
 /// Checks the size of the responses that a poll has returned.
@@ -39,7 +39,10 @@ pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32
     let request = |it: &Delivery| (it.leader, it.requested_at);
     for response in polled.chunk_by(|one, next| request(one) == request(next)) {
         if response.len() > asked.unsigned_abs() as usize {
-            world.broken(format!("a worker asks for {asked} records, and gets {}", response.len()));
+            world.record_violation(format!(
+                "a worker asks for {asked} records, and gets {}",
+                response.len()
+            ));
         }
     }
 }
@@ -49,7 +52,7 @@ impl Model {
     /// too.
     pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
         let of = &record.partition;
-        let place = Position::of(record);
+        let position = Position::of(record);
         let new = Entry {
             delivered_at: Instant::now(),
             decided_at: None,
@@ -59,37 +62,37 @@ impl Model {
         if self
             .0
             .lock()
-            .entry((of.clone(), place))
+            .entry((of.clone(), position))
             .or_insert(new)
             .confirmed_at
             .is_some_and(|at| at < requested_at)
         {
-            world.broken(format!(
-                "{place} of {of} is delivered again after its acknowledgement was confirmed"
+            world.record_violation(format!(
+                "{position} of {of} is delivered again after its acknowledgement was confirmed"
             ));
         }
     }
 
-    pub(in crate::sim) fn decide(&self, record: &Record, verdict: AcknowledgeType) {
+    pub(in crate::sim) fn decide(&self, record: &Record, acknowledge_type: AcknowledgeType) {
         if let Some(entry) = self
             .0
             .lock()
             .get_mut(&(record.partition.clone(), Position::of(record)))
-            .filter(|_| is_final(verdict))
+            .filter(|_| is_final(acknowledge_type))
         {
             entry.decided_at.get_or_insert_with(Instant::now);
-            entry.is_accepted |= verdict == AcknowledgeType::Accept;
+            entry.is_accepted |= acknowledge_type == AcknowledgeType::Accept;
         }
     }
 
     pub(in crate::sim) fn confirm(
         &self,
         of: &TopicPartition,
-        place: Position,
-        verdict: AcknowledgeType,
+        position: Position,
+        acknowledge_type: AcknowledgeType,
     ) {
         if let Some(entry) =
-            self.0.lock().get_mut(&(of.clone(), place)).filter(|_| is_final(verdict))
+            self.0.lock().get_mut(&(of.clone(), position)).filter(|_| is_final(acknowledge_type))
         {
             entry.confirmed_at.get_or_insert_with(Instant::now);
         }
@@ -102,8 +105,8 @@ impl Model {
         dead_letters: &[Record],
         has_key_order: bool,
     ) -> Option<String> {
-        let header = |letter: &Record, name: &str| {
-            let value = letter
+        let header = |dead_letter: &Record, name: &str| {
+            let value = dead_letter
                 .headers
                 .iter()
                 .find(|header| header.key == format!("__dlq.errors.{name}"))?
@@ -113,18 +116,20 @@ impl Model {
         };
         let dead: BTreeSet<_> = dead_letters
             .iter()
-            .filter_map(|letter| header(letter, "partition").zip(header(letter, "offset")))
+            .filter_map(|dead_letter| {
+                header(dead_letter, "partition").zip(header(dead_letter, "offset"))
+            })
             .collect();
         let entries = self.0.lock();
         let mut decided = BTreeMap::new();
         log.iter().find_map(|record| {
             let of = &record.partition;
-            let place = Position::of(record);
-            let entry = entries.get(&(of.clone(), place));
+            let position = Position::of(record);
+            let entry = entries.get(&(of.clone(), position));
             let Some((entry, decided_at)) =
                 entry.and_then(|entry| Some((entry, entry.decided_at?)))
             else {
-                return Some(format!("the share group has skipped {place} of {of}"));
+                return Some(format!("the share group has skipped {position} of {of}"));
             };
             let earlier = record
                 .key
@@ -134,11 +139,11 @@ impl Model {
             if !entry.is_accepted
                 && !dead.contains(&(of.partition.get().into(), record.offset.get()))
             {
-                return Some(format!("{place} of {of} was rejected, but has no dead letter"));
+                return Some(format!("{position} of {of} was rejected, but has no dead letter"));
             }
             earlier
                 .filter(|at| entry.delivered_at < *at)
-                .map(|_| format!("{place} of {of} has overtaken a record with its key"))
+                .map(|_| format!("{position} of {of} has overtaken a record with its key"))
         })
     }
 }

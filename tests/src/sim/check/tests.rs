@@ -91,7 +91,7 @@ impl Case {
         let requested_at = Duration::from_secs(self.events.len() as u64);
         let offsets = offset.map(|offset| (partition("events"), Offset(offset)));
         let offsets = offsets.into_iter().collect();
-        self.then(Event::Told { group: GROUP, requested_at, offsets })
+        self.then(Event::OffsetsFetched { group: GROUP, requested_at, offsets })
     }
 
     /// Returns the guarantees that are broken according to the check.
@@ -103,7 +103,7 @@ impl Case {
             [(Offset(0), Some(record_id(ONCE, 0))), (Offset(2), Some(record_id(ONCE, 1)))].into();
         let copied = (!self.copies.is_empty()).then(|| Copied {
             partition: partition("events"),
-            originals: (0..self.log.len()).map(place).collect(),
+            originals: (0..self.log.len()).map(position).collect(),
             copies: self.copies.clone(),
         });
         let group = |name, members: [u32; 2], generations| Group {
@@ -138,7 +138,7 @@ impl Case {
     }
 }
 
-fn place(offset: usize) -> Position {
+fn position(offset: usize) -> Position {
     Position { epoch: LeaderEpoch(0), offset: Offset(offset as i64) }
 }
 
@@ -190,9 +190,9 @@ fn records_out_of_order_are_reported_but_late_duplicates_are_not() {
 
 #[test]
 fn a_record_that_no_writer_has_sent_is_reported() {
-    let mut strange = good();
-    strange.log.push(None);
-    let broken = strange.all_read().broken();
+    let mut corrupt = good();
+    corrupt.log.push(None);
+    let broken = corrupt.all_read().broken();
     assert!(broken.contains(&"the log has no unknown records"), "{broken:?}");
 }
 
@@ -211,7 +211,7 @@ fn a_reader_may_go_back_but_not_skip_a_record() {
 #[test]
 fn missing_duplicate_and_reordered_copies_are_reported() {
     let with = |copies: &[usize]| {
-        let copies = copies.iter().copied().map(place).collect();
+        let copies = copies.iter().copied().map(position).collect();
         Case { copies, ..good() }.all_read().broken()
     };
     assert_eq!(with(&[0, 1, 2]), [""; 0]);
@@ -247,8 +247,12 @@ fn a_partition_may_have_only_one_owner_per_generation() {
     assert_eq!(late.committed(one, true).broken(), [""; 0], "the commit was refused");
     let refused = Some("the group does not exist (GROUP_ID_NOT_FOUND, 69)".to_owned());
     let over = |case: Case| case.then(Event::Committed { member: one, refused: refused.clone() });
-    let anew = over(good().all_read().owns(one, 1)).owns(other, 1);
-    assert_eq!(anew.broken(), [""; 0], "the next group with this name starts with generation 1");
+    let recreated_group = over(good().all_read().owns(one, 1)).owns(other, 1);
+    assert_eq!(
+        recreated_group.broken(),
+        [""; 0],
+        "the next group with this name starts with generation 1"
+    );
     let with_offsets = good().all_read().owns(one, 1).commits(one, 1, 1).committed(one, false);
     assert!(over(with_offsets).owns(other, 1).broken().contains(&guarantee), "it has offsets");
 }
@@ -286,8 +290,8 @@ fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
     assert_eq!(twice.clone().committed(one, false).fetched(None).broken(), [guarantee]);
     assert_eq!(twice.clone().committed(one, false).fetched(Some(3)).broken(), [guarantee]);
     for fetched in [1, 2] {
-        let doubtful = twice.clone().committed(one, true).fetched(Some(fetched));
-        assert_eq!(doubtful.broken(), [""; 0], "the second commit may have taken effect");
+        let indeterminate = twice.clone().committed(one, true).fetched(Some(fetched));
+        assert_eq!(indeterminate.broken(), [""; 0], "the second commit may have taken effect");
     }
 }
 

@@ -82,7 +82,7 @@ impl Copier {
         let polled = match self.consumer.poll(Duration::from_millis(400)).await {
             Ok(polled) => polled,
             Err(error) => {
-                world.broken(format!("copier {id} failed: {error}"));
+                world.record_violation(format!("copier {id} failed: {error}"));
                 return false;
             }
         };

@@ -110,7 +110,7 @@ impl Member {
         let records = match polled {
             Ok(records) => records,
             Err(error) => {
-                return self.world.broken(format!("member {} failed: {error}", self.id));
+                return self.world.record_violation(format!("member {} failed: {error}", self.id));
             }
         };
         for record in &records {

@@ -1,4 +1,4 @@
-//! An operator in a hurry: reassigns many partitions at once, changes its mind before that is done,
+//! An operator: reassigns many partitions at once, changes the reassignments before they complete,
 //! deletes records, and elects leaders, while nodes restart. None of this may lose a record
 //! that the operator did not delete.
 
@@ -102,7 +102,9 @@ pub(in crate::sim) async fn operate(
     }
     if timeout(TIMEOUT, operator.settle()).await.is_err() {
         let without = operator.without_replicas();
-        operator.world.broken(format!("not all partitions get their replicas in sync: {without}"));
+        operator
+            .world
+            .record_violation(format!("not all partitions get their replicas in sync: {without}"));
     }
     operator.check_trimmed().await;
 }
@@ -238,9 +240,9 @@ impl Operator {
         self.log_event(&format!("reassigns {}", moves.collect::<Vec<_>>().join(", ")));
         let is_single =
             |(_, target): &(_, Target)| target.as_ref().is_some_and(|ids| ids.len() == 1);
-        self.world.durability.set_narrowing(targets.iter().any(is_single));
+        self.world.durability.set_reducing_replicas(targets.iter().any(is_single));
         let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
-        self.world.durability.set_narrowing(false);
+        self.world.durability.set_reducing_replicas(false);
     }
 
     /// Deletes the records before an acknowledged one, in some partitions of the `metrics` topic.
@@ -272,7 +274,7 @@ impl Operator {
             let trimmed = self.trimmed[&of];
             if let Some(start) = extent.start.filter(|start| *start < trimmed) {
                 let what = format!("{of} starts at {start}, but was trimmed to {trimmed}");
-                self.world.broken(what);
+                self.world.record_violation(what);
             }
         }
     }

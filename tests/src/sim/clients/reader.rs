@@ -76,7 +76,7 @@ impl Reader {
         let records = polled.unwrap_or_else(|error| {
             // The consumer handles retriable errors itself. This one is fatal, but the reader
             // continues anyway.
-            self.world.broken(format!("reader {} failed: {error}", self.id));
+            self.world.record_violation(format!("reader {} failed: {error}", self.id));
             Vec::new()
         });
         for record in records {

@@ -125,7 +125,9 @@ impl Subscriber {
                     });
                 }
             }
-            Err(error) => self.world.broken(format!("subscriber {} failed: {error}", self.id)),
+            Err(error) => {
+                self.world.record_violation(format!("subscriber {} failed: {error}", self.id))
+            }
         }
         if self.commit_policy.commits(&mut self.rng) {
             self.commit().await;
@@ -145,10 +147,10 @@ impl Subscriber {
             .with_rebalance_timeout_ms(REBALANCE_TIMEOUT_MS)
             .with_subscribed_topic_names(Some(vec![StrBytes::from_static_str(EVENTS).into()]))
             .with_topic_partitions(Some(reads));
-        let answer = coordinator(&self.cluster).await?.call(&request).await?;
-        Error::check(answer.error_code, answer.error_message.as_deref(), || "beat".to_owned())?;
-        self.epoch = answer.member_epoch;
-        let Some(assignment) = answer.assignment else { return Ok(()) };
+        let response = coordinator(&self.cluster).await?.call(&request).await?;
+        Error::check(response.error_code, response.error_message.as_deref(), || "beat".to_owned())?;
+        self.epoch = response.member_epoch;
+        let Some(assignment) = response.assignment else { return Ok(()) };
         let partitions = assignment.topic_partitions.iter().flat_map(|topic| &topic.partitions);
         let partition =
             |index: &i32| TopicPartition { topic: events(), partition: PartitionIndex(*index) };
@@ -211,8 +213,8 @@ impl Subscriber {
 }
 
 async fn send_commit(cluster: &Cluster, request: &OffsetCommitRequest) -> Result<(), Error> {
-    let answer = coordinator(cluster).await?.call(request).await?;
-    let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+    let response = coordinator(cluster).await?.call(request).await?;
+    let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
     partitions.try_for_each(|one| Error::check(one.error_code, None, || "commit".to_owned()))
 }
 

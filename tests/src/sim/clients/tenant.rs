@@ -34,8 +34,8 @@ pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
         match timeout(TIMEOUT, run_iteration(&world, &admin, iteration)).await {
             Ok(Ok(true)) => {}
             Ok(Ok(false)) => return,
-            Ok(Err(error)) => world.broken(format!("topic {iteration} failed: {error}")),
-            Err(_) => world.broken(format!("the tenant hangs with topic {iteration}")),
+            Ok(Err(error)) => world.record_violation(format!("topic {iteration} failed: {error}")),
+            Err(_) => world.record_violation(format!("the tenant hangs with topic {iteration}")),
         }
         sleep(Duration::from_millis(2_500)).await;
     }
@@ -165,12 +165,13 @@ async fn check_content(world: &World, admin: &Admin, topic: &TopicName, iteratio
                 found.extend(records.iter().map(|record| RecordId::of(record.value.as_deref()?)));
             }
             Err(error) => {
-                return world.broken(format!("a reader of topic {iteration} failed: {error}"));
+                return world
+                    .record_violation(format!("a reader of topic {iteration} failed: {error}"));
             }
         }
     }
     let expected = (0..RECORDS).map(|number| Some(RecordId { writer: ID + iteration, number }));
     if !found.iter().copied().eq(expected) {
-        world.broken(format!("topic {iteration} has the wrong records: {found:?}"));
+        world.record_violation(format!("topic {iteration} has the wrong records: {found:?}"));
     }
 }

@@ -26,11 +26,11 @@ pub(in crate::sim) const WORKERS: &str = "sharers";
 
 /// Creates the dead letter topic, and configures the group.
 pub(in crate::sim) async fn configure_queue(admin: &Admin, plan: &QueuePlan) -> Result<(), Error> {
-    let letters = NewTopic::new(DEAD_LETTERS)
+    let dead_letters = NewTopic::new(DEAD_LETTERS)
         .partitions(1)
         .config("errors.deadletterqueue.group.enable", "true");
     admin
-        .create_topics(&[letters], false)
+        .create_topics(&[dead_letters], false)
         .await?
         .into_iter()
         .try_for_each(|(_, made)| made.map(drop))?;
@@ -61,15 +61,14 @@ pub(in crate::sim) async fn work(world: World, id: u32, model: Model, done: watc
             vec![topic(EVENTS)],
         );
         let held = Arc::new(Mutex::new(BTreeMap::<(TopicPartition, i64), Position>::new()));
-        let places = Arc::clone(&held);
+        let positions = Arc::clone(&held);
         let confirmations = model.clone();
         consumer.listen(move |Outcome { partition, acknowledge_types, result }| {
             for (offsets, acknowledge_type) in acknowledge_types.iter().filter(|_| result.is_ok()) {
-                for place in offsets
-                    .clone()
-                    .filter_map(|offset| places.lock().get(&(partition.clone(), offset)).copied())
-                {
-                    confirmations.confirm(partition, place, *acknowledge_type);
+                for position in offsets.clone().filter_map(|offset| {
+                    positions.lock().get(&(partition.clone(), offset)).copied()
+                }) {
+                    confirmations.confirm(partition, position, *acknowledge_type);
                 }
             }
         });
@@ -77,7 +76,7 @@ pub(in crate::sim) async fn work(world: World, id: u32, model: Model, done: watc
         while !*done.borrow() {
             let polled = consumer.poll(Duration::from_millis(400)).await;
             let polled = polled.unwrap_or_else(|error| {
-                world.broken(format!("worker {id} failed: {error}"));
+                world.record_violation(format!("worker {id} failed: {error}"));
                 Vec::new()
             });
             check_sizes(&world, &polled, records_max);

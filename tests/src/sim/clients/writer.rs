@@ -32,7 +32,7 @@ pub(in crate::sim) async fn write_while(
     let mut rng = SmallRng::seed_from_u64(world.seed_of(u64::from(plan.id) + 2_000));
     let producer = match Producer::new(world.cluster(plan.id), options(&plan)) {
         Ok(producer) => producer,
-        Err(error) => return world.broken(format!("cannot create a producer: {error}")),
+        Err(error) => return world.record_violation(format!("cannot create a producer: {error}")),
     };
     let topic = TopicName::new(plan.topic).expect("a valid topic name");
     let mut settling = JoinSet::new();

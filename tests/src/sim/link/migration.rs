@@ -16,7 +16,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Pair, laws};
+use super::{Pair, invariants};
 use crate::sim::check::{Generations, Group};
 use crate::sim::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, subscribe, write,
@@ -43,7 +43,7 @@ const NEW_WRITERS: [(u32, Guarantee); 2] = [(1, Guarantee::Once), (2, Guarantee:
 /// The source may lose the records of this writer.
 const METRICS_WRITER: (u32, Guarantee) = (3, Guarantee::UntilPowerCut);
 /// The writer that the source gains at the end.
-const INTRUDER: (u32, Guarantee) = (4, Guarantee::Once);
+const LATE_WRITER: (u32, Guarantee) = (4, Guarantee::Once);
 
 /// The ids of the members of each group: two at the source, and two that replace them here.
 const MEMBER_IDS: [u32; 4] = [10, 11, 12, 13];
@@ -107,7 +107,9 @@ impl Migration {
             admin.create_link(spec).await
         }
         .await;
-        created.map_err(|error| here.broken(format!("cannot create the link: {error}"))).ok()?;
+        created
+            .map_err(|error| here.record_violation(format!("cannot create the link: {error}")))
+            .ok()?;
         let rng = SmallRng::seed_from_u64(here.seed_of(8_000));
         Some(Self {
             pair: pair.clone(),
@@ -119,9 +121,9 @@ impl Migration {
         })
     }
 
-    /// Moves the clients, and checks the result once the faults have ended (`calm`). Returns the
+    /// Moves the clients, and checks the result once `faults_ended` is notified. Returns the
     /// logs here, and the counts of the changes.
-    pub(super) async fn run(mut self, calm: &Notify) -> (Found, FaultCounts) {
+    pub(super) async fn run(mut self, faults_ended: &Notify) -> (Found, FaultCounts) {
         let here = self.pair.here.clone();
         let until = Instant::now() + self.plan.length;
         // Dropping a set ends its tasks.
@@ -137,20 +139,22 @@ impl Migration {
         let reading = reader.read_for(until.saturating_duration_since(Instant::now()));
         Box::pin(join(reading, moving)).await;
 
-        calm.notified().await;
+        faults_ended.notified().await;
         sleep(Duration::from_secs(1)).await;
         self.stopped.send_replace(true);
         finish(&here, "a writer", &mut writers).await;
-        let written = Box::pin(laws::converge(&self.pair, &mut self.counts)).await;
+        let written = Box::pin(invariants::converge(&self.pair, &mut self.counts)).await;
         let mut found = Found { written, ..Found::default() };
         let last = last_records(&found.written);
         if !reader.read_to(&last, TIMEOUT).await {
-            here.broken("a reader does not reach the ends of the logs");
+            here.record_violation("a reader does not reach the ends of the logs");
         }
         let copiers = (self.plan.copiers > 0).then_some(COPIERS);
         for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
             if timeout(TIMEOUT, drained(&self.admin, group, &last)).await.is_err() {
-                here.broken(format!("group {group} does not commit the ends of the logs"));
+                here.record_violation(format!(
+                    "group {group} does not commit the ends of the logs"
+                ));
             }
         }
         if self.plan.copiers > 0 {
@@ -160,7 +164,7 @@ impl Migration {
         }
         done.send_replace(true);
         finish(&here, "a member", &mut members).await;
-        Box::pin(self.intrude()).await;
+        Box::pin(self.write_after_switch()).await;
         (found, self.counts)
     }
 
@@ -242,7 +246,7 @@ impl Migration {
         while self.pair.state() != Some(LinkState::Switched) {
             let Err(why) = self.change(LinkAction::Switch).await else { break };
             if Instant::now() >= limit {
-                return self.pair.here.broken(format!("cannot switch: {why}"));
+                return self.pair.here.record_violation(format!("cannot switch: {why}"));
             }
             sleep(Duration::from_secs(1)).await;
         }
@@ -282,13 +286,13 @@ impl Migration {
                 _ => break,
             }
         }
-        self.pair.here.broken(format!("{action} does not report a writer at the source"));
+        self.pair.here.record_violation(format!("{action} does not report a writer at the source"));
     }
 
     /// Lets a client write to the source after the switch. The link must then refuse to finish.
-    async fn intrude(&mut self) {
+    async fn write_after_switch(&mut self) {
         let until = Instant::now() + Duration::from_secs(1);
-        Box::pin(write(self.pair.source.clone(), writer(INTRUDER, EVENTS), until)).await;
+        Box::pin(write(self.pair.source.clone(), writer(LATE_WRITER, EVENTS), until)).await;
         self.expect_refusal(LinkAction::Finish, "since the switch").await;
         self.counts.insert("writer after a switch", 1);
     }
@@ -309,6 +313,6 @@ fn writer((id, guarantee): (u32, Guarantee), topic: &'static str) -> WriterPlan 
 async fn finish(world: &World, what: &str, clients: &mut JoinSet<()>) {
     let ended = async { while clients.join_next().await.is_some() {} };
     if timeout(TIMEOUT, ended).await.is_err() {
-        world.broken(format!("{what} hangs"));
+        world.record_violation(format!("{what} hangs"));
     }
 }

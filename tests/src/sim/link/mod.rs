@@ -3,11 +3,11 @@
 //! The clients of `events` move from the source to the new cluster, which is called "here"
 //! ([`migration`]). The `metrics` is only copied, so the source may lose its records. Delays and
 //! silence on the shared network make the source respond late. At the end, the source gains a
-//! writer. Some runs have no faults, and their groups must read no record twice. [`laws`] has the
-//! checks that only apply to links.
+//! writer. Some runs have no faults, and their groups must read no record twice. [`invariants`]
+//! has the checks that only apply to links.
 
 pub(super) mod careless;
-mod laws;
+mod invariants;
 mod migration;
 
 use std::time::Duration;
@@ -72,7 +72,7 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
         biased;
         () = pair.source.durability.watch(&pair.source) => {}
         () = pair.here.durability.watch(&pair.here) => {}
-        () = laws::watch(&pair) => {}
+        () = invariants::watch(&pair) => {}
         () = Box::pin(run_to_the_end(&pair, &plans, &mut fault_counts, &mut found)) => {}
     }
 
@@ -89,7 +89,7 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
         takeover: Duration::ZERO,
     };
     let mut violations = evidence.violations();
-    violations.extend(laws::failed_writes(&evidence));
+    violations.extend(invariants::failed_writes(&evidence));
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }
 
@@ -104,7 +104,7 @@ async fn run_to_the_end(
     if Box::pin(join(old.start(), new.start())).await == (true, true)
         && let Some(migration) = Box::pin(Migration::begin(pair, &plans[1])).await
     {
-        let calm = Notify::new();
+        let faults_ended = Notify::new();
         let faults = async {
             let at_source = Box::pin(inject_faults(&pair.source, &mut old, &plans[0]));
             let at_here = Box::pin(inject_faults(&pair.here, &mut new, &plans[1]));
@@ -116,14 +116,14 @@ async fn run_to_the_end(
             for (kind, count) in at_source.into_iter().chain(at_here).chain(totals) {
                 *fault_counts.entry(kind).or_default() += count;
             }
-            calm.notify_one();
+            faults_ended.notify_one();
             let until = Instant::now() + 10 * TIMEOUT;
             Box::pin(join(old.supervise(until), new.supervise(until))).await;
         };
         let ended = tokio::select! {
             biased;
-            ended = Box::pin(migration.run(&calm)) => ended,
-            () = faults => return pair.here.broken("the run does not end"),
+            ended = Box::pin(migration.run(&faults_ended)) => ended,
+            () = faults => return pair.here.record_violation("the run does not end"),
         };
         *found = ended.0;
         fault_counts.extend(ended.1);

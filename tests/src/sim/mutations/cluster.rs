@@ -1,4 +1,4 @@
-//! The mutations in replication and in the controller, and those that were added later.
+//! The mutations in replication and in the controller, and some in coordinators and log dirs.
 
 use super::{By, Mutation};
 

@@ -32,7 +32,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "true",
     },
     Mutation {
-        description: "the cluster's default deletes records of a topic that keeps them for good (was a real bug)",
+        description: "the cluster's default deletes records of a topic that keeps them forever (was a real bug)",
         by: By::Losses,
         file: "broker/config/src/topic.rs",
         place: "is_none() && «!inherits_retention(overrides)»",

@@ -171,7 +171,7 @@ async fn check_guarantee(harness: &Harness, sent: &Sent, guarantee: Duration) ->
         let deleted = sent[&of].iter().rev().find(|(offset, _)| !kept.contains_key(offset));
         ensure!(
             deleted.is_none_or(|(_, at)| at.elapsed() >= guarantee),
-            "{of} has lost a young record: {:?}",
+            "{of} has lost a recent record: {:?}",
             deleted.map(|(offset, at)| (offset, at.elapsed()))
         );
     }

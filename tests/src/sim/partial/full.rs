@@ -29,7 +29,7 @@ pub(super) const CASES: usize = REMEDIES.len() * VICTIMS.len() + 1;
 
 const RESERVE: u64 = 4 << 20;
 const RECORD_BYTES: usize = 200 << 10;
-/// More records than any small disk has room for.
+/// More records than any small disk can hold.
 const RECORDS: usize = 30;
 
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {

@@ -36,13 +36,13 @@ use super::run::Outcome;
 /// A family of partial failures. A seed selects one of its cases in turn, and draws the details.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartialFailure {
-    /// One node is half alive.
+    /// One node is degraded, but does not stop.
     GrayFailure,
     /// One file of one replica is damaged.
     Damage,
     /// Disks stay full.
     FullDisks,
-    /// A replica returns with a log that has misled the cluster before.
+    /// A replica returns with a log whose history has caused a bug before.
     History,
     /// A topic exceeds its budget, or fills a disk.
     Budgets,
@@ -167,12 +167,12 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
     };
     match timeout(failure.timeout(), run).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => harness.world.broken(format!("{error:#}")),
-        Err(_) => harness.world.broken("the run does not end"),
+        Ok(Err(error)) => harness.world.record_violation(format!("{error:#}")),
+        Err(_) => harness.world.record_violation("the run does not end"),
     }
     let events = harness.world.history.events();
     let broken = events.iter().filter_map(|timed| {
-        let Event::Broken(what) = &timed.event else { return None };
+        let Event::Violation(what) = &timed.event else { return None };
         let found = format!("{}, at {:.1?}: {what}", harness.case, timed.at);
         Some(Violation { guarantee: failure.guarantee(), found })
     });

@@ -292,7 +292,7 @@ impl<'a> Scenario<'a> {
 
     async fn dead_letter(&mut self) -> Result<()> {
         let new = NewTopic::new("dlq.logs").config("errors.deadletterqueue.group.enable", "true");
-        let letters = self.harness.create(new, &[NodeId(1)]).await?;
+        let dead_letters = self.harness.create(new, &[NodeId(1)]).await?;
         self.write(1, 100).await?;
         let settings = [
             ("errors.deadletterqueue.topic.name", "dlq.logs"),
@@ -307,8 +307,8 @@ impl<'a> Scenario<'a> {
         worker.poll(TIMEOUT + PROMPTLY).await?;
         // The dead letter must have the value of its record.
         let dead_letter = [(Offset::ZERO, delivery.record.value)].into();
-        self.harness.acknowledged.insert(letters.clone(), dead_letter);
-        self.harness.read(&letters).await.map(drop)
+        self.harness.acknowledged.insert(dead_letters.clone(), dead_letter);
+        self.harness.read(&dead_letters).await.map(drop)
     }
 
     async fn kill(&mut self, step: Step) -> Result<()> {
@@ -405,7 +405,7 @@ impl<'a> Scenario<'a> {
         while !is_met() {
             ensure!(
                 Instant::now() < limit,
-                "the run waits in vain until {what}: {:?}",
+                "timed out waiting until {what}: {:?}",
                 self.replicas()
             );
             sleep(Duration::from_millis(1)).await;

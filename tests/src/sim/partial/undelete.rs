@@ -87,7 +87,7 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
             recreated(harness, &original, case == Case::RecreatedWithoutOne).await
         }
         Case::EmptiedLeader | Case::RestoredLeader => {
-            spoiled_leader(harness, &original, case == Case::RestoredLeader).await
+            damaged_leader(harness, &original, case == Case::RestoredLeader).await
         }
         Case::NoCopy => no_copy(harness, &original).await,
         Case::PowerCuts | Case::PowerCutsAlone => power_cuts(harness, &original).await,
@@ -204,7 +204,7 @@ async fn recreated(harness: &mut Harness, original: &Original, is_one_down: bool
     check(harness, original, "old").await
 }
 
-async fn spoiled_leader(
+async fn damaged_leader(
     harness: &mut Harness,
     original: &Original,
     is_restored: bool,
@@ -224,12 +224,12 @@ async fn spoiled_leader(
     delete(harness).await?;
     harness.crash_all(Crash::Killed);
     let dirs = Vec::from_iter(harness.world.shape.dirs());
-    let spoiled = folders(harness, LEADER);
+    let damaged = folders(harness, LEADER);
     let leader = harness.node(LEADER);
     if is_restored {
         dirs.iter().for_each(|dir| leader.disk.restore(dir, leader.backup(dir).as_ref()))
     } else {
-        spoiled.iter().for_each(|folder| leader.disk.restore(folder, None))
+        damaged.iter().for_each(|folder| leader.disk.restore(folder, None))
     }
     harness.start_stopped().await?;
     // The others take longer to bring their copies back than an unverified replica waits for them.

@@ -60,15 +60,15 @@ impl Control {
         let now = Now { instant: self.now, wall: TimestampMs(0) };
         let mut out = Effects::new();
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
-        let (records, mut answers) = out.into_parts();
+        let (records, mut responses) = out.into_parts();
         for record in records.iter() {
             self.controller.apply(record);
         }
         if !records.is_empty() {
             self.images.push(self.controller.image().clone());
         }
-        let (_, answer) = answers.pop().expect("every request gets a reply");
-        R::reply(answer.reply).expect("the reply matches the request")
+        let (_, response) = responses.pop().expect("every request gets a reply");
+        R::reply(response.reply).expect("the reply matches the request")
     }
 
     /// Returns the newest image.

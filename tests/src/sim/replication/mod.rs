@@ -84,7 +84,7 @@ impl World {
         };
         for id in &ids {
             world.start(*id);
-            world.beat(*id);
+            world.heartbeat(*id);
         }
         world.control.create_topic(ids.len().min(3), world.rng.random_range(1..=2));
         world
@@ -155,9 +155,9 @@ impl World {
         }
         let counted = self.control.counted_on();
         for (id, node) in &mut self.nodes {
-            let is_excused = node.has_unreported_loss;
+            let is_exempt = node.has_unreported_loss;
             let acknowledges = node.acknowledged().min(offset(self.acknowledged.len()));
-            let owed = if counted.contains(id) && !is_excused {
+            let required = if counted.contains(id) && !is_exempt {
                 offset(self.acknowledged.len())
             } else {
                 acknowledges
@@ -169,7 +169,7 @@ impl World {
                 ));
             }
             let verified = node.verify(&self.acknowledged);
-            if verified < owed {
+            if verified < required {
                 return Err(format!("broker {id} lacks the record at {verified}: {partition:?}"));
             }
         }

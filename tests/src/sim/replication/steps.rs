@@ -46,8 +46,8 @@ const fn step(
 }
 
 const START: Step = step("start", 8, World::start);
-const BEAT: Step = step("heartbeat", 15, World::beat);
-const LEARN: Step = step("metadata", 40, World::learn);
+const HEARTBEAT: Step = step("heartbeat", 15, World::heartbeat);
+const APPLY_METADATA: Step = step("metadata", 40, World::apply_metadata);
 const FETCH: Step = step("fetch", 70, World::fetch);
 const DELIVER: Step = step("delivery", 100, |world, _| world.deliver(false));
 const DELIVER_LATE: Step = step("late delivery", 4, |world, _| world.deliver(true));
@@ -58,8 +58,8 @@ const TIME_OUT: Step = step("timeout", 6, World::time_out);
 /// All steps.
 pub(super) const STEPS: &[Step] = &[
     START,
-    BEAT,
-    LEARN,
+    HEARTBEAT,
+    APPLY_METADATA,
     FETCH,
     DELIVER,
     DELIVER_LATE,
@@ -78,8 +78,19 @@ pub(super) const STEPS: &[Step] = &[
 ];
 
 /// The steps of a cluster without faults, in an order in which each makes progress.
-pub(super) const HEALING: &[Step] =
-    &[START, BEAT, LEARN, TIME_OUT, FETCH, PROPOSE, DELIVER, DELIVER, DELIVER, DELIVER, FLUSH];
+pub(super) const HEALING: &[Step] = &[
+    START,
+    HEARTBEAT,
+    APPLY_METADATA,
+    TIME_OUT,
+    FETCH,
+    PROPOSE,
+    DELIVER,
+    DELIVER,
+    DELIVER,
+    DELIVER,
+    FLUSH,
+];
 
 impl Step {
     /// Draws the relative frequency for one run. Each of the rarest steps, mostly faults, is left
@@ -93,7 +104,7 @@ impl Step {
 /// A message in flight.
 pub(super) struct Message {
     /// The broker that has sent the request, and the number of that request.
-    asker: (NodeId, u64),
+    requester: (NodeId, u64),
     content: Content,
     /// True if it is stuck, as on a connection that has stalled.
     is_late: bool,
@@ -141,12 +152,12 @@ impl World {
     }
 
     /// Sends a heartbeat, and registers again if the operator has removed the broker.
-    pub(super) fn beat(&mut self, id: NodeId) -> Option<String> {
+    pub(super) fn heartbeat(&mut self, id: NodeId) -> Option<String> {
         let Process { serial, broker_epoch: epoch, .. } = *self.node(id).process.as_ref()?;
         let want_fence = false;
         let want_shut_down = false;
         let read_only = false;
-        let beat = Heartbeat {
+        let heartbeat = Heartbeat {
             id,
             epoch,
             caught_up: true,
@@ -155,7 +166,7 @@ impl World {
             want_shut_down,
             read_only,
         };
-        if self.control.call(beat).is_err() {
+        if self.control.call(heartbeat).is_err() {
             self.node(id).process.as_mut()?.broker_epoch = self.register(id, serial);
         }
         self.hand_over(id);
@@ -180,7 +191,7 @@ impl World {
     }
 
     /// Gives a broker a newer image, but not always the newest.
-    fn learn(&mut self, id: NodeId) -> Option<String> {
+    fn apply_metadata(&mut self, id: NodeId) -> Option<String> {
         let node = self.nodes.get_mut(&id)?;
         let images = &self.control.images;
         let process = node.process.as_mut().filter(|one| one.image + 1 < images.len())?;
@@ -255,10 +266,10 @@ impl World {
 
 /// The network.
 impl World {
-    fn send(&mut self, asker: (NodeId, u64), content: Content) {
+    fn send(&mut self, requester: (NodeId, u64), content: Content) {
         // ISR change proposals are rare and matter most, so delay many of them.
         let is_late = matches!(content, Content::Proposal(_)) && self.rng.random_ratio(1, 4);
-        self.network.push(Message { asker, content, is_late });
+        self.network.push(Message { requester, content, is_late });
     }
 
     fn any_message(&mut self, is_late: bool) -> Option<usize> {
@@ -270,34 +281,34 @@ impl World {
     fn delay(&mut self) -> Option<String> {
         let index = self.any_message(false)?;
         self.network[index].is_late = true;
-        Some(format!("request {}", self.network[index].asker.1))
+        Some(format!("request {}", self.network[index].requester.1))
     }
 
     fn lose_message(&mut self) -> Option<String> {
         let index = self.any_message(false)?;
-        Some(format!("request {}", self.network.remove(index).asker.1))
+        Some(format!("request {}", self.network.remove(index).requester.1))
     }
 
     fn deliver(&mut self, is_late: bool) -> Option<String> {
         let index = self.any_message(is_late)?;
-        let Message { asker, content, .. } = self.network.remove(index);
+        let Message { requester, content, .. } = self.network.remove(index);
         let what = match &content {
             Content::Records { records, .. } => format!("{} bytes", records.len()),
             content => format!("{content:?}"),
         };
         match content {
             Content::Fetch { leader, broker_epoch, wanted } => {
-                let response = self.serve(leader, (asker.0, broker_epoch), wanted);
-                self.send(asker, response.unwrap_or(Content::FetchFailed));
+                let response = self.serve(leader, (requester.0, broker_epoch), wanted);
+                self.send(requester, response.unwrap_or(Content::FetchFailed));
             }
             Content::Proposal(request) => {
                 let decision = self.decide(request);
-                self.send(asker, Content::Decision(decision));
+                self.send(requester, Content::Decision(decision));
             }
-            Content::Decision(decision) => drop(self.take_decision(asker, decision)),
-            response => drop(self.take_fetched(asker, response)),
+            Content::Decision(decision) => drop(self.handle_decision(requester, decision)),
+            response => drop(self.handle_fetch_response(requester, response)),
         }
-        Some(format!("request {} of broker {}: {what}", asker.1, asker.0))
+        Some(format!("request {} of broker {}: {what}", requester.1, requester.0))
     }
 
     fn serve(
@@ -323,7 +334,11 @@ impl World {
         Some(Content::Records { epoch, records: records.unwrap_or_default(), offsets })
     }
 
-    fn take_fetched(&mut self, (id, number): (NodeId, u64), response: Content) -> Option<()> {
+    fn handle_fetch_response(
+        &mut self,
+        (id, number): (NodeId, u64),
+        response: Content,
+    ) -> Option<()> {
         let node = self.node(id);
         node.process.as_mut()?.fetch.take_if(|awaited| *awaited == number)?;
         match response {
@@ -349,7 +364,7 @@ impl World {
         outcome.map(drop).map_err(|refusal| refusal.code)
     }
 
-    fn take_decision(
+    fn handle_decision(
         &mut self,
         (id, number): (NodeId, u64),
         decision: Result<(), ErrorCode>,

@@ -10,7 +10,8 @@ use sapwood_tests::fixtures::cluster::{await_all_brokers, run_cli, succeeds_in_t
 use sapwood_tests::fixtures::doctor::{doctor, rows};
 use sapwood_tests::fixtures::replicas::{create, nodes, until, write};
 use sapwood_tests::process::{
-    Child, Cluster, CmdOutput, Sapwood, free_port, ran, run_sapwood, sapwood_command, signal, wait,
+    Child, Cluster, CmdOutput, Sapwood, free_port, run_checked, run_sapwood, sapwood_command,
+    signal, wait,
 };
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::test_client::{TestClient, partition};
@@ -128,7 +129,7 @@ fn dead_brokers_are_named_as_the_cause() {
         "No leader can be elected, and topics and settings cannot be changed. \
          Broker 1 ({first}) is down. Broker 2 ({second}) is down. \
          Start broker 1 or 2. If it is running, check its log and the network. \
-         If the disks are lost for good, see `sapwood server recover-quorum --help`."
+         If the disks are lost permanently, see `sapwood server recover-quorum --help`."
     );
     let failed = || health(&at).into_iter().filter(|row| row.contains("| false |")).collect();
     let expected = [
@@ -198,7 +199,8 @@ fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
     await_rows(&[cause], || health(&at).into_iter().take(1).collect());
     let mut describe = sapwood_command().expect("the binary");
     describe.args(["group", "describe", "reader", "--timeout", "1h", "-b", &at]);
-    let failed = ran("group describe", &mut describe, LIMIT).expect_err("the lag is unknown");
+    let failed =
+        run_checked("group describe", &mut describe, LIMIT).expect_err("the lag is unknown");
     assert!(
         format!("{failed:#}").contains("incomplete"),
         "it does not wait for a leader: {failed:#}"

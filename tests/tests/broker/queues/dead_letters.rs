@@ -6,7 +6,7 @@ use sapwood_tests::process::http;
 
 use super::*;
 
-const NAME: (&str, &str) = ("errors.deadletterqueue.topic.name", LETTERS);
+const NAME: (&str, &str) = ("errors.deadletterqueue.topic.name", DEAD_LETTERS);
 const COPY: (&str, &str) = ("errors.deadletterqueue.copy.record.enable", "true");
 const DROP: (&str, &str) = ("errors.deadletterqueue.on.failure", "drop");
 const MISSING: &str = "__dlq.errors.content.missing";
@@ -107,7 +107,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
             queue.set(&[("errors.deadletterqueue.topic.name", topic)]).await.expect_err(topic);
         assert!(refused.to_string().contains(why), "{refused}");
     }
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);

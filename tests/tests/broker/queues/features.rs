@@ -17,7 +17,7 @@ async fn a_backoff_grows_while_other_records_flow() {
     ])
     .await;
     queue.create_dead_letter_topic().await;
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);

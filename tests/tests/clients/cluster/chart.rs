@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sapwood_tests::authority::Authority;
 use sapwood_tests::peers::{Kubernetes, custom_resource_definitions, helm};
-use sapwood_tests::process::{ran, run, sapwood_command, workspace};
+use sapwood_tests::process::{run, run_checked, sapwood_command, workspace};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
@@ -38,7 +38,7 @@ fn the_chart_renders_valid_configurations() {
     let sapwood = |arguments: &str| {
         let mut command = sapwood_command().expect("the binary");
         command.current_dir(&dir).args(arguments.split(' '));
-        ran("sapwood", &mut command, LIMIT).expect(arguments)
+        run_checked("sapwood", &mut command, LIMIT).expect(arguments)
     };
     // Without a guard, Helm does not spend time on generating keys.
     let quick = "guard.enabled=false,external.allowUnauthenticated=true";
@@ -229,7 +229,7 @@ fn as_subchart(values: &str) -> String {
     std::os::unix::fs::symlink(ours, dir.path().join("charts/sapwood")).expect("a link");
     let mut helm = Command::new(helm().expect("Helm"));
     helm.args(["template", "shop", "--set", values]).arg(dir.path());
-    ran("helm", &mut helm, LIMIT).expect(values)
+    run_checked("helm", &mut helm, LIMIT).expect(values)
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use sapwood_tests::peers::{KafkaCluster, Peer};
-use sapwood_tests::process::{Child, Cluster, ran, wait};
+use sapwood_tests::process::{Child, Cluster, run_checked, wait};
 use tempfile::TempDir;
 
 use super::migration::{LIMIT, Migration, TOPIC, json};
@@ -32,7 +32,8 @@ fn every_record_of_a_fast_producer_is_stored_once_at_its_offset() {
     writer.write_for_seconds(2);
     let count = writer.stop();
     for (bootstrap, count) in [(&migration.source, copied), (&migration.target, count)] {
-        ran("the check", &mut steady("check", bootstrap, &[count]), LIMIT).expect(bootstrap);
+        run_checked("the check", &mut steady("check", bootstrap, &[count]), LIMIT)
+            .expect(bootstrap);
     }
     println!("{copied} of {count} records were copied");
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use anyhow::Result;
 use sapwood_tests::peers::{KafkaCluster, debian::Root};
-use sapwood_tests::process::{Cluster, ran, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, run_checked, run_sapwood, wait};
 
 use super::migration::{LIMIT, Migration};
 
@@ -141,7 +141,7 @@ fn records(bootstrap: &str, topic: &str) -> Option<Vec<String>> {
     let root = Root::unpacked("kcat", &["kcat", "librdkafka1", "libyajl2"]).expect("kcat unpacks");
     let mut kcat = root.command("usr/bin/kcat");
     kcat.args(["-C", "-e", "-q", "-b", bootstrap, "-t", topic, "-f", "%p:%o:%k:%s at %T\\n"]);
-    let printed = ran("kcat", &mut kcat, LIMIT).ok()?;
+    let printed = run_checked("kcat", &mut kcat, LIMIT).ok()?;
     let mut lines: Vec<String> = printed.lines().map(Into::into).collect();
     lines.sort();
     Some(lines)

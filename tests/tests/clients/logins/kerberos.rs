@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sapwood_tests::peers::Peer;
 use sapwood_tests::process::{
-    Child, CmdOutput, Properties, Sapwood, free_port, ran, target_dir, workspace,
+    Child, CmdOutput, Properties, Sapwood, free_port, run_checked, target_dir, workspace,
 };
 
 const REALM: &str = "SAPWOOD.TEST";
@@ -45,7 +45,8 @@ impl Realm {
             command
         };
         let made = ["create", "-s", "-P", "nobody needs it"];
-        ran("kdb5_util", command("/usr/sbin/kdb5_util").args(made), LIMIT).expect("a database");
+        run_checked("kdb5_util", command("/usr/sbin/kdb5_util").args(made), LIMIT)
+            .expect("a database");
         for principal in ["kafka/localhost", "ada", "eve"] {
             let name = principal.split('/').next().expect("the principal has a name");
             let keytab = dir.join(format!("{name}.keytab")).display().to_string();
@@ -53,7 +54,8 @@ impl Realm {
                 [format!("addprinc -randkey {principal}"), format!("ktadd -k {keytab} {principal}")]
             {
                 let mut command = command("/usr/sbin/kadmin.local");
-                ran("kadmin.local", command.args(["-q", &query]), LIMIT).expect("a principal");
+                run_checked("kadmin.local", command.args(["-q", &query]), LIMIT)
+                    .expect("a principal");
             }
         }
         let mut centre = command("/usr/sbin/krb5kdc");
@@ -76,12 +78,12 @@ fn binary() -> PathBuf {
     let mut apt = Command::new("sh");
     let install = "apt-get update -qq; DEBIAN_FRONTEND=noninteractive apt-get install -y -qq";
     apt.args(["-ec", &format!("{install} {}", packages.join(" "))]);
-    ran("apt-get install", &mut apt, BUILD_LIMIT).expect("Debian's packages");
+    run_checked("apt-get install", &mut apt, BUILD_LIMIT).expect("Debian's packages");
     let target = target_dir().join("gssapi");
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(workspace()).args(["build", "--package", "sapwood"]);
     cargo.args(["--features", "gssapi", "--target-dir"]).arg(&target);
-    ran("cargo build with Kerberos", &mut cargo, BUILD_LIMIT).expect("a broker");
+    run_checked("cargo build with Kerberos", &mut cargo, BUILD_LIMIT).expect("a broker");
     target.join("debug/sapwood")
 }
 

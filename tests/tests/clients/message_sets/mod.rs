@@ -23,7 +23,9 @@ use protocol::messages::{
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::python_packages;
-use sapwood_tests::process::{Cluster, Sapwood, free_port, ran, run_sapwood, wait, workspace};
+use sapwood_tests::process::{
+    Cluster, Sapwood, free_port, run_checked, run_sapwood, wait, workspace,
+};
 use sapwood_tests::raw_client::{RawClient, one_record};
 
 use self::hostile::message;
@@ -44,7 +46,7 @@ fn run(scenario: &str) -> Sapwood {
     let mut python = Command::new("python3");
     python.arg(workspace().join("tests/peers/python/message_sets.py")).env("PYTHONPATH", packages);
     python.args([&broker.address().to_string(), scenario]);
-    ran("message_sets.py", &mut python, LIMIT).expect(scenario);
+    run_checked("message_sets.py", &mut python, LIMIT).expect(scenario);
     broker
 }
 

@@ -3,7 +3,7 @@
 use sapwood_tests::fixtures::acls::{operator, start};
 use sapwood_tests::fixtures::logins::{login, with};
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{ran, run};
+use sapwood_tests::process::{run, run_checked};
 
 use super::users::MODULE;
 use super::{LIMIT, librdkafka};
@@ -37,7 +37,7 @@ fn acls_limit_what_a_user_can_do_and_see() {
         &["acl", "create", "--allow", "ada", "--consumer", "--topic", "logs", "--group", "*"],
     );
     // New ACLs also apply to open connections, so a client that retries succeeds.
-    ran("librdkafka", &mut librdkafka("logs", &ada), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("logs", &ada), LIMIT).expect("a round trip");
     assert!(may(&["topic", "list"]).out.contains("logs"));
     assert!(!may(&["topic", "list"]).out.contains("secret"));
     refused(&["topic", "delete", "logs", "-y"]);

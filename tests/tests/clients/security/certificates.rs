@@ -10,7 +10,7 @@ use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{add_tls, start_with_tls};
 use sapwood_tests::fixtures::logins::with;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_checked};
 use tempfile::TempDir;
 
 use super::LIMIT;
@@ -29,7 +29,7 @@ impl OpenSsl {
 
     fn run(&self, words: &str) {
         let mut command = Command::new("openssl");
-        ran("openssl", command.current_dir(self.0.path()).args(words.split(' ')), LIMIT)
+        run_checked("openssl", command.current_dir(self.0.path()).args(words.split(' ')), LIMIT)
             .expect(words);
     }
 

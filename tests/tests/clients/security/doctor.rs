@@ -5,7 +5,7 @@ use std::process::Command;
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::listeners::add;
-use sapwood_tests::process::{Properties, Sapwood, free_port, ran};
+use sapwood_tests::process::{Properties, Sapwood, free_port, run_checked};
 
 use super::LIMIT;
 
@@ -13,7 +13,7 @@ use super::LIMIT;
 fn get(url: &str, authority: &Path) -> anyhow::Result<String> {
     let program = "import ssl, sys, urllib.request as u; \
                    print(u.urlopen(sys.argv[1], context=ssl.create_default_context(cafile=sys.argv[2])).read().decode())";
-    ran("python3", Command::new("python3").args(["-c", program, url]).arg(authority), LIMIT)
+    run_checked("python3", Command::new("python3").args(["-c", program, url]).arg(authority), LIMIT)
 }
 
 #[test]

@@ -16,7 +16,7 @@ use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{MODULE, add, add_tls, key_store, list, start_with_tls};
 use sapwood_tests::peers::{Peer, apache};
-use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, ran, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_checked, wait};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
@@ -31,7 +31,7 @@ fn librdkafka(topic: &str, settings: &[String]) -> Command {
 /// Checks that records written to one broker are replicated to all.
 fn copies(cluster: &Cluster) {
     let settings = [format!("bootstrap.servers={}", cluster.bootstrap()), "acks=all".into()];
-    ran("librdkafka", &mut librdkafka("copied", &settings), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("copied", &settings), LIMIT).expect("a round trip");
     let in_sync = wait::until("three in-sync replicas", LIMIT, || {
         let output =
             CmdOutput::by_sapwood(&["-b", &cluster.bootstrap(), "cluster", "health"]).ok()?;
@@ -50,7 +50,7 @@ fn librdkafka_java_and_our_cli_connect_over_tls() {
         "security.protocol=SSL".into(),
         format!("ssl.ca.location={ca}"),
     ];
-    ran("librdkafka", &mut librdkafka("secured", &settings), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("secured", &settings), LIMIT).expect("a round trip");
 
     let dir = tempfile::tempdir().expect("a directory");
     let trust = format!("ssl.truststore.location={ca}");
@@ -140,7 +140,8 @@ fn only_clients_with_a_valid_password_can_log_in() {
         "sasl.password=hers".into(),
         ca.clone(),
     ];
-    ran("librdkafka", &mut librdkafka("logged-in", &settings), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("logged-in", &settings), LIMIT)
+        .expect("a round trip");
 
     let dir = tempfile::tempdir().expect("a directory");
     let trust = format!("ssl.truststore.location={}", text(&authority.certificate()));

@@ -3,7 +3,7 @@
 use sapwood_tests::authority::text;
 use sapwood_tests::fixtures::secured::{sapwood, start};
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{CmdOutput, free_port, ran};
+use sapwood_tests::process::{CmdOutput, free_port, run_checked};
 
 use super::{LIMIT, librdkafka};
 
@@ -39,7 +39,7 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
         "sasl.username=ada".into(),
         "sasl.password=hers".into(),
     ];
-    ran("librdkafka", &mut librdkafka("logs", &settings), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("logs", &settings), LIMIT).expect("a round trip");
     let arguments = ["--bootstrap-server", &address, "--command-config", &admin, "--list"];
     let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &arguments);
     assert!(listed.expect("the administrator logs in").contains("logs"));

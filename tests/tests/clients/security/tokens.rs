@@ -7,7 +7,7 @@ use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::add;
 use sapwood_tests::fixtures::logins::{login, with};
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran, sapwood_command};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_checked, sapwood_command};
 use sapwood_tests::provider::{AUDIENCE, Provider};
 
 use super::users::MODULE;
@@ -59,7 +59,7 @@ fn librdkafka_java_and_our_cli_log_in_with_a_providers_token() {
 
     let mut theirs = ours.clone();
     theirs.push("sasl.oauthbearer.method=oidc".into());
-    ran("librdkafka", &mut librdkafka("signed", &theirs), LIMIT).expect("a round trip");
+    run_checked("librdkafka", &mut librdkafka("signed", &theirs), LIMIT).expect("a round trip");
 
     let dir = tempfile::tempdir().expect("a directory");
     let jaas = format!(
@@ -75,7 +75,7 @@ fn librdkafka_java_and_our_cli_log_in_with_a_providers_token() {
     topics.args(["--bootstrap-server", &address, "--command-config", &file, "--list"]);
     let allowed = format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={}", ada.tokens());
     topics.env("JAVA_TOOL_OPTIONS", allowed);
-    let listed = ran("TopicCommand", &mut topics, LIMIT).expect("Java's client logs in");
+    let listed = run_checked("TopicCommand", &mut topics, LIMIT).expect("Java's client logs in");
     assert!(listed.contains("signed"), "{listed}");
 }
 

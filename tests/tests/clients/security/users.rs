@@ -3,7 +3,7 @@
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, ran};
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_checked};
 
 use super::{LIMIT, copies, librdkafka};
 
@@ -26,7 +26,8 @@ fn a_user_can_log_in_with_every_mechanism_until_deleted() {
         let settings = login(&address, mechanism, "a,b=c", "it is his");
         let listed = with(&settings, &["topic", "list"]);
         assert_eq!(listed.code, Some(0), "{mechanism}: {listed:?}");
-        ran("librdkafka", &mut librdkafka("logged-in", &settings), LIMIT).expect("a round trip");
+        run_checked("librdkafka", &mut librdkafka("logged-in", &settings), LIMIT)
+            .expect("a round trip");
         let wrong = with(&login(&address, mechanism, "a,b=c", "it is not"), &["topic", "list"]);
         assert_eq!(wrong.code, Some(4), "{mechanism}: {wrong:?}");
     }

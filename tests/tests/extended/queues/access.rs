@@ -144,19 +144,22 @@ async fn dead_letters_need_the_permissions_that_they_would_bypass() {
         let request = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
         let response = ada.client.call(1, &request).responses.remove(0);
         let message = response.error_message.unwrap_or_default();
-        assert!(!message.replace(LETTERS, "").contains(TOPIC), "she may not see it: {message}");
+        assert!(
+            !message.replace(DEAD_LETTERS, "").contains(TOPIC),
+            "she may not see it: {message}"
+        );
         code(response.error_code)
     };
-    assert_eq!(set("topic.name", LETTERS), ErrorCode::TopicAuthorizationFailed);
+    assert_eq!(set("topic.name", DEAD_LETTERS), ErrorCode::TopicAuthorizationFailed);
     let is_audited = || {
-        std::fs::read_to_string(&audit)
-            .ok()
-            .filter(|log| log.lines().any(|it| it.contains("User:ada") && it.contains(LETTERS)))
+        std::fs::read_to_string(&audit).ok().filter(|log| {
+            log.lines().any(|it| it.contains("User:ada") && it.contains(DEAD_LETTERS))
+        })
     };
     wait::until("the audit log", LIMIT, is_audited).expect("it has the denial");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
     assert_eq!(
-        [set("topic.name", LETTERS), set("copy.record.enable", "true")],
+        [set("topic.name", DEAD_LETTERS), set("copy.record.enable", "true")],
         [ErrorCode::None, ErrorCode::TopicAuthorizationFailed]
     );
     queue.run("acl create --allow ada --operation read --topic jobs");
@@ -213,7 +216,7 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
-    for (key, value) in [("copy.record.enable", "true"), ("topic.name", LETTERS)] {
+    for (key, value) in [("copy.record.enable", "true"), ("topic.name", DEAD_LETTERS)] {
         let key = format!("errors.deadletterqueue.{key}");
         assert_eq!(set_as(&mut ada, &key, value), ErrorCode::None);
     }
@@ -237,9 +240,9 @@ async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
-    let name = ("errors.deadletterqueue.topic.name", LETTERS);
+    let name = ("errors.deadletterqueue.topic.name", DEAD_LETTERS);
     let copy = ("errors.deadletterqueue.copy.record.enable", "true");
-    assert_eq!(set_as(&mut ada, name.0, LETTERS), ErrorCode::None);
+    assert_eq!(set_as(&mut ada, name.0, DEAD_LETTERS), ErrorCode::None);
     assert_eq!(set_as(&mut ada, copy.0, "TRUE"), ErrorCode::None);
     let all = [name, copy, ("share.auto.offset.reset", "earliest")];
     assert_eq!(replace_settings(&queue, &all), ErrorCode::None);
@@ -261,7 +264,7 @@ async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
-    let name = ("errors.deadletterqueue.topic.name", LETTERS);
+    let name = ("errors.deadletterqueue.topic.name", DEAD_LETTERS);
     let copy = ("errors.deadletterqueue.copy.record.enable", "true");
     for (key, value) in [name, copy] {
         assert_eq!(set_as(&mut ada, key, value), ErrorCode::None);
@@ -280,7 +283,7 @@ async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
 #[tokio::test]
 async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() {
     let source = Queue::start(&[
-        ("errors.deadletterqueue.topic.name", LETTERS),
+        ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
         ("errors.deadletterqueue.copy.record.enable", "true"),
         ("share.delivery.count.limit", "9"),
     ])
@@ -297,7 +300,7 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
     };
     let is_copied = async || value("share.delivery.count.limit").await.as_deref() == Some("9");
     wait::until_async("the other setting", LIMIT, is_copied).await.expect("it is copied");
-    assert_ne!(value("errors.deadletterqueue.topic.name").await.as_deref(), Some(LETTERS));
+    assert_ne!(value("errors.deadletterqueue.topic.name").await.as_deref(), Some(DEAD_LETTERS));
     assert_ne!(value("errors.deadletterqueue.copy.record.enable").await.as_deref(), Some("true"));
 }
 
@@ -323,7 +326,7 @@ async fn two_requests_at_once_do_not_reveal_the_records_of_a_group() {
         queue.set(&[(NAME, ""), (COPY, "false")]).await.expect("it is allowed");
         let start = Barrier::new(2);
         std::thread::scope(|scope| {
-            let naming = scope.spawn(|| set(&start, NAME, LETTERS));
+            let naming = scope.spawn(|| set(&start, NAME, DEAD_LETTERS));
             [set(&start, COPY, "true"), naming.join().expect("a response")] == [ErrorCode::None; 2]
         })
     };
@@ -339,7 +342,10 @@ async fn dead_letters_wait_while_their_permission_is_revoked_even_across_a_crash
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
-    assert_eq!(set_as(&mut ada, "errors.deadletterqueue.topic.name", LETTERS), ErrorCode::None);
+    assert_eq!(
+        set_as(&mut ada, "errors.deadletterqueue.topic.name", DEAD_LETTERS),
+        ErrorCode::None
+    );
     queue.run("acl create --deny ada --operation write --topic dlq.jobs");
     queue.write(1);
     queue.broker.kill();
@@ -366,7 +372,7 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
     assert_eq!(ada.take_offsets(1), [0]);
     ada.decide(0..1, AcknowledgeType::Reject);
     queue.await_count("dead_letters", "", 1.0);
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     assert_eq!(ada.take_offsets(1), [1]);
     ada.decide(1..2, AcknowledgeType::Reject);
     queue.await_count("dead_letters", "", 2.0);
@@ -383,7 +389,7 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
 async fn a_default_quota_for_users_does_not_pause_dead_letters() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
     queue.create_dead_letter_topic().await;
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
     queue.write(1);
     queue.run("quota set --user * --produce 1KB");

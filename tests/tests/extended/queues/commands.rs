@@ -122,7 +122,7 @@ impl OperatedQueue {
 
 /// Returns a dead letter as the broker writes it. Its value is its offset.
 fn dead_letter(group: &str, topic: &str, partition: i32, offset: i64) -> Record {
-    signed(Record::new(name(LETTERS), offset.to_string()), group, topic, partition, offset)
+    signed(Record::new(name(DEAD_LETTERS), offset.to_string()), group, topic, partition, offset)
 }
 
 fn signed(record: Record, group: &str, topic: &str, partition: i32, offset: i64) -> Record {
@@ -255,14 +255,14 @@ async fn a_forged_dead_letter_does_not_steer_a_replay_and_can_be_skipped() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create payments");
     queue.run("topic config set jobs max.message.bytes=10000");
-    let oversized = signed(Record::new(name(LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
+    let oversized = signed(Record::new(name(DEAD_LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
     queue
         .post([
             dead_letter(GROUP, TOPIC, 0, 1),
             dead_letter(GROUP, "payments", 0, 0),
             signed(dead_letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
             dead_letter("others", TOPIC, 0, 0),
-            Record::new(name(LETTERS), "no letter"),
+            Record::new(name(DEAD_LETTERS), "no letter"),
             dead_letter(GROUP, TOPIC, -1, 0),
             oversized,
             dead_letter(GROUP, TOPIC, 0, 2),
@@ -309,7 +309,7 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
             "topic config unset mail max.message.bytes",
         ),
     ] {
-        let mail = signed(Record::new(name(LETTERS), noise(1, 5_000)), GROUP, "mail", 0, 0);
+        let mail = signed(Record::new(name(DEAD_LETTERS), noise(1, 5_000)), GROUP, "mail", 0, 0);
         queue.post([dead_letter(GROUP, TOPIC, 0, 0), mail, dead_letter(GROUP, TOPIC, 0, 1)]).await;
         queue.run(fault);
         assert_eq!(queue.replay("").0, [1, 0, 1, 2], "{fault}");
@@ -331,7 +331,7 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
     let options = ProducerOptions { transactional_id: Some("open".into()), ..Default::default() };
     let producer = queue.client().producer(options).expect("a producer");
     producer.init_transactions().await.expect("it has an id");
-    for topic in [TOPIC, LETTERS] {
+    for topic in [TOPIC, DEAD_LETTERS] {
         producer.begin_transaction().expect("it begins");
         producer.write(Record::new(name(topic), "undecided")).await.expect("it is written");
         let empty = Record { value: None, ..dead_letter(GROUP, TOPIC, 0, 1) };

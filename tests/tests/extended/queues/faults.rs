@@ -47,7 +47,7 @@ async fn acknowledgements_and_delivery_counts_survive_pruning_and_a_crash() {
 
 #[tokio::test]
 async fn a_full_disk_accepts_acknowledgements_and_keeps_dead_letters_waiting() {
-    let queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS)]).await;
+    let queue = Queue::start(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await;
     queue.create_dead_letter_topic().await;
     queue.write(2);
     let mut ada = queue.join("ada");
@@ -74,7 +74,7 @@ async fn a_full_disk_accepts_acknowledgements_and_keeps_dead_letters_waiting() {
 #[tokio::test]
 async fn compacted_records_do_not_become_dead_letters() {
     let settings =
-        [("errors.deadletterqueue.topic.name", LETTERS), ("share.delivery.count.limit", "2")];
+        [("errors.deadletterqueue.topic.name", DEAD_LETTERS), ("share.delivery.count.limit", "2")];
     let queue = Queue::start_with(&settings, |properties| {
         properties.set("log.cleaner.backoff.ms", "100");
         properties.set("log.retention.check.interval.ms", "200");
@@ -102,8 +102,8 @@ async fn compacted_records_do_not_become_dead_letters() {
 #[tokio::test]
 async fn the_copy_of_a_link_gets_no_dead_letters() {
     let source = Sapwood::start().expect("a source");
-    let queue = Queue::start(&[("errors.deadletterqueue.topic.name", LETTERS)]).await;
-    let letters = NewTopic::new(LETTERS).config("errors.deadletterqueue.group.enable", "true");
+    let queue = Queue::start(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await;
+    let letters = NewTopic::new(DEAD_LETTERS).config("errors.deadletterqueue.group.enable", "true");
     TestClient::to(source.address()).create(letters).await.expect("a topic");
     let link = LinkSpec {
         name: "old".into(),

@@ -95,7 +95,7 @@ async fn a_tenant_is_charged_for_a_dead_letter_that_waits_for_its_topic() {
     let queue = Queue::start(&[("errors.deadletterqueue.copy.record.enable", "true")]).await;
     queue.create_dead_letter_topic().await;
     queue.run("quota set --topic dlq.jobs --produce 1KB");
-    queue.set(&[("errors.deadletterqueue.topic.name", LETTERS)]).await.expect("it is allowed");
+    queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     let mut ada = queue.join("ada");
     for offset in 0..2 {
         queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);

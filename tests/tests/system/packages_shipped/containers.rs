@@ -4,7 +4,7 @@ use sapwood_tests::packages::{Machine, Packages};
 use sapwood_tests::peers::debian::Root;
 use sapwood_tests::peers::{SeaweedFs, Serializers, conda};
 use sapwood_tests::peers::{go_program, java_classes, maven, python_packages};
-use sapwood_tests::process::{binary, ran, workspace};
+use sapwood_tests::process::{binary, run_checked, workspace};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -38,7 +38,7 @@ fn with_image(containerfile: &str) -> Machine {
         .args(["-ec", script])
         .arg(workspace().join("packaging/oci-archive"))
         .arg(containerfile);
-    ran("packaging/oci-archive", &mut shell, LIMIT).expect("an archive");
+    run_checked("packaging/oci-archive", &mut shell, LIMIT).expect("an archive");
     machine.copy(&image.join("../image.tar"), "srv/image.tar");
     machine.copy(&image.join("usr/bin/sapwood"), "usr/local/bin/sapwood");
     machine.copy(&workspace().join("packaging"), "srv/packaging");
@@ -120,7 +120,8 @@ fn testcontainers_starts_the_image_in_java_go_and_python() {
             ("TESTCONTAINERS_RYUK_DISABLED", "true"),
             ("TESTCONTAINERS_CHECKS_DISABLE", "true"),
         ]);
-        let output = ran(program[0], &mut command, LIMIT * 3).expect("the containers serve");
+        let output =
+            run_checked(program[0], &mut command, LIMIT * 3).expect("the containers serve");
         assert_eq!(output.matches("returned\n").count(), containers, "{output}");
     }
 }
@@ -189,7 +190,7 @@ fn run_serializers(machine: &Machine, dir: &Path, arguments: &[&str]) -> String 
     command.args(["--net", "--target", machine.init()]).current_dir(dir);
     command.arg(worker.get_program()).args(worker.get_args()).args(arguments);
     command.envs(worker.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    ran("the serializers", &mut command, LIMIT).expect("the registry serves")
+    run_checked("the serializers", &mut command, LIMIT).expect("the registry serves")
 }
 
 fn json_lines(text: &str) -> Vec<Value> {

@@ -8,7 +8,7 @@ use std::process::Command;
 use sapwood_tests::examples::page;
 use sapwood_tests::packages::{Machine, Packages};
 use sapwood_tests::peers::prometheus;
-use sapwood_tests::process::{binary, ran, workspace};
+use sapwood_tests::process::{binary, run_checked, workspace};
 
 use super::LIMIT;
 
@@ -32,5 +32,6 @@ fn the_guide_leads_to_a_secured_cluster_that_prometheus_scrapes() {
     workstation.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").env("HOME", dir.path());
     workstation.env("BINARY", binary().expect("the binary"));
     workstation.env("PROMETHEUS", prometheus::program().expect("Prometheus"));
-    ran("the guide", &mut workstation, LIMIT * 5).unwrap_or_else(|error| panic!("{error:#}"));
+    run_checked("the guide", &mut workstation, LIMIT * 5)
+        .unwrap_or_else(|error| panic!("{error:#}"));
 }

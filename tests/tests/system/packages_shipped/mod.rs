@@ -9,7 +9,7 @@ mod upgrades;
 
 use sapwood_tests::packages::{CleanRoot, Packages, static_binary};
 use sapwood_tests::process::{
-    Child, Sapwood, free_port, ran, signal, wait, wait_until_serving, workspace,
+    Child, Sapwood, free_port, run_checked, signal, wait, wait_until_serving, workspace,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -36,8 +36,11 @@ fn the_binary_is_static_and_contains_no_paths_of_the_build_machine() {
     let packages = shipped("0.0.1");
     let binary = packages.unpacked().expect("the package unpacks").join("usr/bin/sapwood");
     let mut readelf = Command::new("readelf");
-    let headers =
-        ran("readelf", readelf.args(["--program-headers", "--dynamic"]).arg(&binary), LIMIT);
+    let headers = run_checked(
+        "readelf",
+        readelf.args(["--program-headers", "--dynamic"]).arg(&binary),
+        LIMIT,
+    );
     let headers = headers.expect("an ELF file");
     assert!(!headers.contains("INTERP") && !headers.contains("NEEDED"), "{headers}");
     let text = fs::read(&binary).expect("the binary");
@@ -76,9 +79,9 @@ fn the_container_image_accepts_kafkas_environment_variables() {
     assert!(serving.is_ok(), "{}", broker.output_tail());
     let by_name = format!("localhost:{}", address.port());
     let mut create = inside(&["topic", "create", "made", "-b", &by_name]);
-    ran("topic create", &mut create, LIMIT).expect("host names resolve in an empty root");
+    run_checked("topic create", &mut create, LIMIT).expect("host names resolve in an empty root");
     let mut list = inside(&["topic", "list", "-o", "csv", "-b", &by_name]);
-    let listed = ran("topic list", &mut list, LIMIT).expect("a list");
+    let listed = run_checked("topic list", &mut list, LIMIT).expect("a list");
     assert!(listed.contains("made,5,1"), "the environment sets num.partitions: {listed}");
     assert!(image.join("var/lib/sapwood/chosen/made-0").is_dir(), "the environment sets log.dirs");
     assert!(broker.stop(LIMIT).expect("sapwood exits").success());
@@ -190,7 +193,7 @@ fn the_broker_makes_no_system_call_that_the_unit_forbids() {
         &["topic", "delete", "t", "-y"],
     ] {
         let mut command = Command::new(binary());
-        let done = ran("sapwood", command.args(arguments).args(["-b", &address]), LIMIT);
+        let done = run_checked("sapwood", command.args(arguments).args(["-b", &address]), LIMIT);
         done.unwrap_or_else(|error| panic!("{arguments:?}: {error:#}"));
     }
     assert!(broker.stop(LIMIT).expect("sapwood exits").success(), "{}", broker.output_tail());
@@ -225,7 +228,7 @@ fn calls_allowed() -> BTreeSet<String> {
 /// The system calls of a group, including those of nested groups.
 fn group(name: &str) -> BTreeSet<String> {
     let mut analyze = Command::new("systemd-analyze");
-    let output = ran("systemd-analyze", analyze.args(["syscall-filter", name]), LIMIT);
+    let output = run_checked("systemd-analyze", analyze.args(["syscall-filter", name]), LIMIT);
     let output = output.expect("a group of system calls");
     let members = output.lines().skip(1).map(str::trim).filter(|line| !line.starts_with('#'));
     let of = |member: &str| {

@@ -4,7 +4,7 @@
 use sapwood_tests::packages::{foreign_program, release_command};
 use sapwood_tests::peers::debian::Root;
 use sapwood_tests::peers::{conda, python_packages};
-use sapwood_tests::process::{binary, ran, workspace};
+use sapwood_tests::process::{binary, run_checked, workspace};
 use serde_json::Value;
 use std::env::consts::ARCH;
 use std::fs;
@@ -40,7 +40,7 @@ sys.exit(JsonStrictValidator(SchemaVersion.V1_5).validate_str(open(sys.argv[1]).
 fn sh(dir: &Path, script: &str) -> String {
     let mut shell = Command::new("sh");
     shell.current_dir(dir).env("LC_ALL", "C").args(["-ec", script]);
-    ran("sh", &mut shell, LIMIT).unwrap_or_else(|error| panic!("{error:#}"))
+    run_checked("sh", &mut shell, LIMIT).unwrap_or_else(|error| panic!("{error:#}"))
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_release_is_complete_and_reproducible() {
         let mut release =
             release_command(binary().expect("the binary"), &foreign).expect("the tools");
         release.env("OUT", &out).env("VERSION", "1.2.3").env("COMPRESSION", "fast");
-        ran("packaging/release", release.env("IMAGE", "registry.example/ours"), LIMIT)
+        run_checked("packaging/release", release.env("IMAGE", "registry.example/ours"), LIMIT)
             .expect("a release");
         sh(&out, "sha256sum --check --quiet SHA256SUMS; cat SHA256SUMS")
     };
@@ -96,7 +96,7 @@ fn binary_in_image(out: &Path, architecture: &str) -> String {
     let mut copy = skopeo.expect("skopeo").command("usr/bin/skopeo");
     copy.current_dir(out).args(["--insecure-policy", "--override-arch", architecture, "copy"]);
     copy.args(["oci-archive:sapwood-1.2.3-oci.tar", &format!("dir:{architecture}")]);
-    ran("skopeo", &mut copy, LIMIT).expect("skopeo accepts the archive");
+    run_checked("skopeo", &mut copy, LIMIT).expect("skopeo accepts the archive");
     let manifest = json(&out.join(architecture).join("manifest.json"));
     let layer =
         manifest["layers"][0]["digest"].as_str().expect("a layer").trim_start_matches("sha256:");
@@ -111,7 +111,7 @@ fn check_sbom(path: &Path, digest: &str) {
         .env("PYTHONPATH", validator.expect("the validator"))
         .args(["-c", VALIDATE_SBOM])
         .arg(path);
-    ran("the validator", &mut python, LIMIT).expect("the SBOM is valid");
+    run_checked("the validator", &mut python, LIMIT).expect("the SBOM is valid");
     let sbom = json(path);
     assert_eq!(
         sbom["metadata"]["component"]["hashes"][0]["content"].as_str(),
@@ -138,7 +138,7 @@ fn mistakes_are_reported_before_anything_is_built() {
     let native = binary().expect("the binary");
     let foreign = foreign_program(dir.path()).expect("a program");
     let refusal = |mut release: Command| {
-        let failed = ran("packaging/release", release.env("OUT", dir.path()), LIMIT);
+        let failed = run_checked("packaging/release", release.env("OUT", dir.path()), LIMIT);
         format!("{:#}", failed.expect_err("a refusal"))
     };
     let release = |native, foreign| release_command(native, foreign).expect("the tools");
@@ -164,7 +164,7 @@ fn the_scripts_and_the_workflow_pass_their_linters() {
     let scripts = "build release common.sh static-binary can-restart debian/postinst debian/prerm debian/postrm";
     let mut check = Command::new(&shellcheck);
     check.current_dir(workspace()).args(scripts.split(' ').map(|name| format!("packaging/{name}")));
-    ran("shellcheck", &mut check, LIMIT).expect("no findings");
+    run_checked("shellcheck", &mut check, LIMIT).expect("no findings");
     let mut lint = Command::new(
         conda::environment("actionlint", &["actionlint=1.7"])
             .expect("actionlint")
@@ -174,5 +174,5 @@ fn the_scripts_and_the_workflow_pass_their_linters() {
         .arg("-shellcheck")
         .arg(shellcheck)
         .arg(".github/workflows/release.yml");
-    ran("actionlint", &mut lint, LIMIT).expect("no findings");
+    run_checked("actionlint", &mut lint, LIMIT).expect("no findings");
 }

@@ -90,7 +90,7 @@ fn the_loss_of_the_majority_says_which_brokers_to_start() {
         No leader can be elected, and topics and settings cannot be changed. \
         Broker 2 (two:9093, rack b) is down. Broker 3 (three:9093, rack c) is down. Start broker 2 or 3. \
         If it is running, check its log and the network. \
-        If the disks are lost for good, see `sapwood server recover-quorum --help`.";
+        If the disks are lost permanently, see `sapwood server recover-quorum --help`.";
     assert_eq!(read(&snapshot), [expected]);
 }
 

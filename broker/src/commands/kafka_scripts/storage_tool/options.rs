@@ -115,5 +115,5 @@ pub(super) const PARSER: Parser = Parser {
         },
     ],
     titles_commands: false,
-    tells_defaults: false,
+    shows_defaults: false,
 };

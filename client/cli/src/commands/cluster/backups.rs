@@ -141,7 +141,7 @@ impl Change {
             return Ok(writeln!(out, "would {verb} {what}\n{loss}")?);
         }
         let age = SignedDuration::from_secs(age_ms.max(0) / 1_000);
-        self.confirm.ask(&self.brokers, &format!("{verb} {what}? The newest is {age:#} old. That cluster must be gone for good: {loss}"))?;
+        self.confirm.ask(&self.brokers, &format!("{verb} {what}? The newest is {age:#} old. That cluster must be gone permanently: {loss}"))?;
         let request = ClaimBackups { keys: keys.into_iter().collect(), accepts_loss: discards };
         admin.ask_any(&request, &format!("{verb} the backups")).await?;
         Ok(writeln!(out, "{verb}ed {what}\n{loss}")?)

@@ -114,7 +114,7 @@ impl Drain {
             return Ok(());
         }
         for (id, is_up) in &leaving {
-            close(&admin, *id, *is_up, out).await?;
+            cordon_broker(&admin, *id, *is_up, out).await?;
         }
         let is_gone = |view: &ClusterView| leaving.keys().all(|id| replicas_on(view, *id) == 0);
         if !self.moving.execute(&admin, &plan, is_gone, out).await? {
@@ -186,7 +186,7 @@ impl Drain {
 }
 
 /// Cordons a broker that is being drained.
-async fn close(
+async fn cordon_broker(
     admin: &Admin,
     id: NodeId,
     is_up: bool,

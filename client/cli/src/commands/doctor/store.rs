@@ -44,7 +44,7 @@ fn of_lost_records(lost: &LostRecords) -> Finding {
         String::new()
     };
     let advice = format!(
-        "put the objects back, for example from the bucket's versions, and start any replica that is down: it may still have them. If they are lost for good, {save}run `{trim}`"
+        "put the objects back, for example from the bucket's versions, and start any replica that is down: it may still have them. If they are lost permanently, {save}run `{trim}`"
     );
     Finding::error(
         format!("records of {topic}-{partition}"),

@@ -17,10 +17,10 @@ pub(super) fn topic_lag(topic: &LinkedTopicDescription) -> Option<i64> {
 
 /// Returns the reason why a topic, or a part of it, is not being copied.
 pub(super) fn topic_problem(topic: &LinkedTopicDescription) -> Option<String> {
-    let mut troubled =
+    let mut problems =
         topic.partitions.iter().filter_map(|one| Some((one.index, one.problem.as_ref()?)));
-    let of_partitions = troubled.next().map(|(first, problem)| {
-        let alike = troubled.filter(|(_, other)| *other == problem).map(|(index, _)| index);
+    let of_partitions = problems.next().map(|(first, problem)| {
+        let alike = problems.filter(|(_, other)| *other == problem).map(|(index, _)| index);
         let indexes = [first].into_iter().chain(alike).map(|index| index.to_string());
         format!("partition {}: {problem}", shortened(indexes.collect()).join(", "))
     });

@@ -44,7 +44,7 @@ impl Delete {
                     .iter()
                     .try_for_each(|loss| writeln!(out, "would delete {loss}"))?);
             }
-            let verb = if self.purge { "erase for good" } else { "delete" };
+            let verb = if self.purge { "erase permanently" } else { "delete" };
             self.confirm.ask(&self.brokers, &format!("{verb} {}?", losses.join(",\n  and ")))?;
         }
         let mut outcome = Outcome::default();

@@ -174,7 +174,7 @@ impl Purge {
                 .try_for_each(|topic| writeln!(out, "would purge {topic}"))?);
         }
         self.confirm
-            .ask(&self.brokers, &format!("erase {} for good?", described.join(",\n  and ")))?;
+            .ask(&self.brokers, &format!("erase {} permanently?", described.join(",\n  and ")))?;
         let purged = admin.purge_topics(topics.iter().map(|topic| TopicId(topic.id))).await?;
         let mut outcome = Outcome::default();
         for DeletedTopic { id, name, .. } in topics {

@@ -51,8 +51,8 @@ impl Forecast {
 
     async fn ask(&self, admin: &Admin) -> Option<Effects> {
         let asking = admin.ask_all(&self.request, "predict a trim");
-        let answers = timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?.items;
-        let named = answers.into_iter().filter_map(|(broker, effect)| {
+        let responses = timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?.items;
+        let named = responses.into_iter().filter_map(|(broker, effect)| {
             let of = self.partitions.get(&(TopicId(effect.topic_id), effect.partition))?;
             Some(((of.clone(), broker), effect))
         });

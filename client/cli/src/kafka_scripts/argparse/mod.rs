@@ -99,7 +99,7 @@ pub struct Parser {
     /// True if commands are listed under their own title instead of among the positional arguments.
     pub titles_commands: bool,
     /// True if the help page shows default values.
-    pub tells_defaults: bool,
+    pub shows_defaults: bool,
 }
 
 impl Arg {

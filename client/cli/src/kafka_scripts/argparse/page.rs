@@ -186,7 +186,7 @@ impl<'a> Level<'a> {
     fn argument(self, arg: &Arg, width: usize) -> String {
         let titles: Vec<String> = arg.flags.iter().map(|flag| with_metavar(flag, arg)).collect();
         // The help pages of commands do not show default values.
-        let tells = self.parser.tells_defaults && self.command.is_none();
+        let tells = self.parser.shows_defaults && self.command.is_none();
         let default = arg.default.filter(|_| tells);
         let help = match (arg.help, default) {
             (help, None) => help.to_owned(),

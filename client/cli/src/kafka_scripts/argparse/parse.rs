@@ -305,8 +305,8 @@ impl State<'_> {
         };
         if !suggestions.is_empty() {
             text.push_str("\nDid you mean:\n");
-            for suggestions in suggestions.iter() {
-                text.push_str(&format!("\t{suggestions}\n"));
+            for suggestion in suggestions.iter() {
+                text.push_str(&format!("\t{suggestion}\n"));
             }
         }
         text

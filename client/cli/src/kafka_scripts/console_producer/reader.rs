@@ -29,7 +29,7 @@ pub(super) struct LineReader {
     line_number: u64,
 }
 
-fn wrong(message: impl Into<String>) -> JavaException {
+fn kafka_exception(message: impl Into<String>) -> JavaException {
     JavaException::new("org.apache.kafka.common.KafkaException", message)
 }
 
@@ -81,7 +81,7 @@ impl LineReader {
             (null == Some(inner), "null.marker and headers.key.separator"),
         ];
         match clashes.iter().find(|(clash, _)| *clash) {
-            Some((_, names)) => Err(wrong(format!("{names} may not be equal"))),
+            Some((_, names)) => Err(kafka_exception(format!("{names} may not be equal"))),
             None => Ok(()),
         }
     }
@@ -124,7 +124,7 @@ impl LineReader {
             None if self.ignores_errors => Ok((None, rest)),
             None => {
                 let number = self.line_number;
-                Err(wrong(format!("No {name} found on line number {number}: '{line}'")))
+                Err(kafka_exception(format!("No {name} found on line number {number}: '{line}'")))
             }
         }
     }
@@ -154,11 +154,11 @@ impl LineReader {
             let number = self.line_number;
             let message =
                 format!("No header key separator found in pair '{pair}' on line number {number}");
-            return Err(wrong(message));
+            return Err(kafka_exception(message));
         };
         if self.is_null(key) {
             let marker = self.null_marker.as_deref().unwrap_or_default();
-            return Err(wrong(format!(
+            return Err(kafka_exception(format!(
                 "Header keys should not be equal to the null marker '{marker}' as they can't be null"
             )));
         }

@@ -67,7 +67,7 @@ impl Family {
 }
 
 async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
-    let parsed = match options::parse(args, |remark| output.error(remark)) {
+    let parsed = match options::parse(args, |print_notice| output.error(print_notice)) {
         Ok(parsed) => parsed,
         Err(stop) => {
             return stop

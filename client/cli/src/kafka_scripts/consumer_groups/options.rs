@@ -189,8 +189,8 @@ const ACTIONS: &[Opt] = &[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS,
 pub(super) const SCENARIOS: &[Opt] =
     &[TO_OFFSET, TO_DATETIME, BY_DURATION, TO_EARLIEST, TO_LATEST, TO_CURRENT, SHIFT_BY, FROM_FILE];
 
-/// Parses and validates the command line. Notices are passed to `remark`.
-pub(super) fn parse(args: &[String], remark: impl FnOnce(&str)) -> Result<Parsed, Stop> {
+/// Parses and validates the command line. Notices are passed to `print_notice`.
+pub(super) fn parse(args: &[String], print_notice: impl FnOnce(&str)) -> Result<Parsed, Stop> {
     let parsed = PARSER.parse(args)?;
     parsed.help_or_version(
         "This tool helps to list, describe, delete and manage the offsets of consumer groups.",
@@ -200,7 +200,7 @@ pub(super) fn parse(args: &[String], remark: impl FnOnce(&str)) -> Result<Parsed
     }
     check_describe(&parsed)?;
     check_delete(&parsed)?;
-    check_reset(&parsed, remark)?;
+    check_reset(&parsed, print_notice)?;
     parsed.forbid(GROUP, &[ALL_GROUPS])?;
     parsed.forbid(GROUP, &[LIST])?;
     parsed.forbid(TOPIC, &[LIST, DESCRIBE])?;
@@ -252,7 +252,7 @@ fn check_delete(parsed: &Parsed) -> Result<(), Stop> {
     Ok(())
 }
 
-fn check_reset(parsed: &Parsed, remark: impl FnOnce(&str)) -> Result<(), Stop> {
+fn check_reset(parsed: &Parsed, print_notice: impl FnOnce(&str)) -> Result<(), Stop> {
     if !parsed.has(RESET_OFFSETS) {
         return Ok(());
     }
@@ -261,7 +261,7 @@ fn check_reset(parsed: &Parsed, remark: impl FnOnce(&str)) -> Result<(), Stop> {
         return Err(Stop::Usage(message.into()));
     }
     if parsed.count(&[DRY_RUN, EXECUTE]) == 0 {
-        remark(
+        print_notice(
             "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will \
              require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if \
              you are scripting this command and want to keep the current default behavior without prompting.",

@@ -144,5 +144,5 @@ pub(super) const PARSER: Parser = Parser {
         },
     ],
     titles_commands: false,
-    tells_defaults: true,
+    shows_defaults: true,
 };

@@ -37,7 +37,7 @@ async fn topics(args: &[String], output: &mut Output) -> u8 {
 }
 
 fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LazyAdmin), Stop> {
-    let parsed = options::parse(args, |remark| output.error(remark))?;
+    let parsed = options::parse(args, |print_notice| output.error(print_notice))?;
     if parsed.has(options::IF_EXISTS) && parsed.has(options::TOPIC) && parsed.has(options::TOPIC_ID)
     {
         output.line(

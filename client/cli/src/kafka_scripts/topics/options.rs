@@ -158,8 +158,8 @@ const ALLOWED: &[(Opt, &[Opt], &[Opt])] = &[
     (EXCLUDE_INTERNAL, &[LIST, DESCRIBE], &[]),
 ];
 
-/// Parses and validates the command line. Notices are passed to `remark`, for standard error.
-pub(super) fn parse(args: &[String], mut remark: impl FnMut(&str)) -> Result<Parsed, Stop> {
+/// Parses and validates the command line. Notices are passed to `print_notice`, for standard error.
+pub(super) fn parse(args: &[String], mut print_notice: impl FnMut(&str)) -> Result<Parsed, Stop> {
     let parsed = PARSER.parse(args)?;
     if args.is_empty() {
         return Err(Stop::Usage("Create, delete, describe, or change a topic.".into()));
@@ -170,7 +170,7 @@ pub(super) fn parse(args: &[String], mut remark: impl FnMut(&str)) -> Result<Par
         return Err(Stop::Usage(message.into()));
     }
     if parsed.has(DELETE_CONFIG) {
-        remark(
+        print_notice(
             "delete-config option is no longer supported and deprecated since version 4.0. The config will be fully \
              removed in future releases.",
         );

@@ -140,5 +140,5 @@ pub(super) const PARSER: Parser = Parser {
         },
     ],
     titles_commands: true,
-    tells_defaults: false,
+    shows_defaults: false,
 };

@@ -88,10 +88,10 @@ impl<'a> Check<'_, 'a> {
         let identical: HashMap<_, _> =
             many.iter().enumerate().map(|(index, branch)| (branch.fingerprint, index)).collect();
         for (index, &branch) in few.iter().enumerate() {
-            if let Some(&twin) = identical.get(&branch.fingerprint)
-                && fits(self, branch, many[twin])
+            if let Some(&same) = identical.get(&branch.fingerprint)
+                && fits(self, branch, many[same])
             {
-                matching.join(index, twin);
+                matching.join(index, same);
             }
         }
         for index in 0..few.len() {

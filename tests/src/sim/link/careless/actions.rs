@@ -177,7 +177,9 @@ impl Run {
         };
         let Ok(()) = Box::pin(instance.producer.commit_transaction()).await else { return };
         if instance.is_fenced {
-            self.here.world.broken(format!("a fenced producer has committed record {number}"));
+            self.here
+                .world
+                .record_violation(format!("a fenced producer has committed record {number}"));
         }
         self.count("transaction");
         self.model.records.insert(number, entry);

@@ -57,7 +57,9 @@ impl Run {
         let Some(checks) = outcome.ok().filter(|checks| checks.iter().all(|check| check.passed))
         else {
             if self.state() != before {
-                self.here.world.broken(format!("{action} has failed, but has changed the link"));
+                self.here
+                    .world
+                    .record_violation(format!("{action} has failed, but has changed the link"));
             }
             return self.count("refusal");
         };
@@ -100,7 +102,7 @@ impl Run {
         }
     }
 
-    /// Loses the source for good. Only a forced command can end the link then.
+    /// Loses the source permanently. Only a forced command can end the link then.
     pub(super) async fn lose_source(&mut self) {
         if self.state().is_none() {
             return;
@@ -110,7 +112,7 @@ impl Run {
         Box::pin(self.next_command()).await;
         Box::pin(self.change(LinkAction::Finish, true)).await;
         if !self.source.runs() && !self.is_over {
-            self.here.world.broken("a link without a source cannot be finished");
+            self.here.world.record_violation("a link without a source cannot be finished");
             self.is_over = true;
         }
     }

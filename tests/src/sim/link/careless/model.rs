@@ -120,7 +120,7 @@ impl Run {
                 let found = offsets
                     .map(|mut all| all.remove(&partition(topic)).flatten().map(|it| it.offset));
                 if !found.as_ref().is_ok_and(|found| *found == Some(*offset)) {
-                    world.broken(format!(
+                    world.record_violation(format!(
                         "{side:?}: the offset {offset} in {topic} has become {found:?}"
                     ));
                 }
@@ -140,7 +140,9 @@ impl Run {
             for (number, _) in guaranteed {
                 let count = all.iter().filter(|key| *key == number).count();
                 if count != 1 {
-                    world.broken(format!("{side:?}: {topic} has record {number} {count} times"));
+                    world.record_violation(format!(
+                        "{side:?}: {topic} has record {number} {count} times"
+                    ));
                 }
             }
             // A transaction that a forced command has left open would block the read.
@@ -149,7 +151,7 @@ impl Run {
                 if let Some(number) =
                     committed.iter().find(|it| self.model.aborted.contains_key(it))
                 {
-                    world.broken(format!(
+                    world.record_violation(format!(
                         "{side:?}: the aborted record {number} is committed in {topic}"
                     ));
                 }
@@ -165,9 +167,9 @@ impl Run {
                 && self.source.lets_read(topic).await == Some(false)
                 && self.here.lets_read(topic).await == Some(true)
             {
-                self.here
-                    .world
-                    .broken(format!("a user reads {topic} through the link without permission"));
+                self.here.world.record_violation(format!(
+                    "a user reads {topic} through the link without permission"
+                ));
             }
         }
     }
@@ -178,9 +180,9 @@ impl Run {
             let theirs = self.source.retention(topic).await;
             let ours = self.here.retention(topic).await;
             if self.is_linked(topic) && theirs != ours {
-                self.here
-                    .world
-                    .broken(format!("{topic} has retention.ms={ours:?} instead of {theirs:?}"));
+                self.here.world.record_violation(format!(
+                    "{topic} has retention.ms={ours:?} instead of {theirs:?}"
+                ));
             }
         }
     }

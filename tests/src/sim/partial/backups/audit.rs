@@ -121,11 +121,12 @@ pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
             )
         })
     };
-    let has_twin = |lost: &str| {
+    let has_duplicate = |lost: &str| {
         place(lost).is_some()
             && keys.iter().any(|it| place(it) == place(lost) && world.bucket.has(it))
     };
-    let lost = Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key) && !has_twin(key)));
+    let lost =
+        Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key) && !has_duplicate(key)));
     ensure!(lost.is_empty(), "the store has lost {lost:?}");
     Ok(())
 }

@@ -87,7 +87,7 @@ impl Client {
         let key = record.key.clone();
         self.model.lock().changes.push((None, Entry { key: key.clone(), record_id }));
         if attempt(producer.write(record)).await.is_none() {
-            self.model.lock().doubtful.insert(key);
+            self.model.lock().indeterminate.insert(key);
             return None;
         }
         self.model.lock().changes.last_mut()?.0 = Some(Instant::now());

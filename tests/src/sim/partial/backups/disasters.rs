@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::audit::check_presence;
 use super::model::Contents;
 use super::recovery::{self, Survivor};
-use super::{CALM_INTERVAL, Case, Scenario, Site, faults};
+use super::{Case, QUIESCENT_INTERVAL, Scenario, Site, faults};
 use crate::sim::partial::harness::{Harness, PROMPTLY};
 use crate::sim::process::Crash;
 use crate::sim::replicas::out_of_sync;
@@ -29,8 +29,8 @@ pub(super) async fn inject(
     case: Case,
 ) -> Result<()> {
     match case {
-        Case::Loss | Case::CalmLoss => {
-            Box::pin(lose(scenario, second, case == Case::CalmLoss)).await
+        Case::Loss | Case::QuiescentLoss => {
+            Box::pin(lose(scenario, second, case == Case::QuiescentLoss)).await
         }
         Case::Return => Box::pin(come_back(scenario, second)).await,
         Case::SlowGc => Box::pin(restore_during_gc(scenario, second)).await,
@@ -42,28 +42,29 @@ pub(super) async fn inject(
     scenario.sites.iter().try_for_each(|site| site.audit.check_objects(&site.world))
 }
 
-/// Loses all machines for good.
-async fn lose(scenario: &mut Scenario<'_>, second: &mut Harness, is_calm: bool) -> Result<()> {
-    if is_calm {
+/// Loses all machines permanently.
+async fn lose(scenario: &mut Scenario<'_>, second: &mut Harness, is_quiescent: bool) -> Result<()> {
+    if is_quiescent {
         let is_whole =
             |it: &Scenario<'_>| out_of_sync(&it.harness.world.metadata.image()).is_none();
         scenario.until("all replicas are in sync", is_whole).await?;
         Box::pin(scenario.await_backups()).await?;
-        scenario.watch(CALM_INTERVAL, |_| false).await?;
+        scenario.watch(QUIESCENT_INTERVAL, |_| false).await?;
     }
     let survivor =
         Box::pin(Survivor::begin(&scenario.harness.world, &scenario.sites[0].model)).await;
-    if !is_calm {
+    if !is_quiescent {
         faults::fail_store(scenario);
     }
-    scenario.watch_up_to(if is_calm { 4_000 } else { 2_000 }).await?;
+    scenario.watch_up_to(if is_quiescent { 4_000 } else { 2_000 }).await?;
     scenario.crash_all(Crash::PowerCut)?;
     let lost_at = Instant::now();
     scenario.sites[0].clients.abort_all();
     scenario.harness.world.bucket.heal();
     let (contents, site) = Box::pin(restore(scenario, second, 1)).await?;
-    if is_calm {
-        let checked = scenario.sites[0].model.lock().check(&contents, lost_at - 2 * CALM_INTERVAL);
+    if is_quiescent {
+        let checked =
+            scenario.sites[0].model.lock().check(&contents, lost_at - 2 * QUIESCENT_INTERVAL);
         checked.context("more than two intervals are missing")?;
     }
     scenario.sites.remove(0).add_counts(&mut scenario.harness.fault_counts);

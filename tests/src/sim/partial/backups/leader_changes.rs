@@ -38,7 +38,7 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.watch(Duration::from_secs(1), |_| false).await?;
     Box::pin(stop_backup_coordinator(scenario)).await?;
     if scenario.harness.rng.random() {
-        Box::pin(elect_laggard(scenario, &of, leader)).await?;
+        Box::pin(elect_lagging_replica(scenario, &of, leader)).await?;
     } else {
         Box::pin(depose_unawares(scenario, &of, leader)).await?;
     }
@@ -60,7 +60,7 @@ async fn stop_backup_coordinator(scenario: &mut Scenario<'_>) -> Result<()> {
 
 /// Elects the backup coordinator before it learns that the record is committed, and keeps its high
 /// watermark from advancing.
-async fn elect_laggard(
+async fn elect_lagging_replica(
     scenario: &mut Scenario<'_>,
     of: &TopicPartition,
     leader: NodeId,

@@ -40,8 +40,8 @@ use crate::sim::world::World;
 pub(super) enum Case {
     /// All machines are lost while the store fails.
     Loss,
-    /// All machines are lost after a calm period. The store never fails.
-    CalmLoss,
+    /// All machines are lost after a period without faults. The store never fails.
+    QuiescentLoss,
     /// The original returns after the restore.
     Return,
     /// The original stays alive, and one of its garbage collections spans the restore.
@@ -56,7 +56,7 @@ pub(super) enum Case {
 
 pub(super) const CASES: [Case; 8] = {
     use Case::*;
-    [Loss, SlowGc, SlowRestore, Return, CopiedDisks, Loss, Rehearsal, CalmLoss]
+    [Loss, SlowGc, SlowRestore, Return, CopiedDisks, Loss, Rehearsal, QuiescentLoss]
 };
 
 /// The time between two audits.
@@ -66,8 +66,9 @@ const EVENTUALLY: Duration = Duration::from_secs(120);
 
 /// The interval between backups.
 const INTERVAL: Duration = Duration::from_millis(800);
-/// The same before a calm loss. As with the default, all attempts of a backup generation fit into it.
-const CALM_INTERVAL: Duration = Duration::from_secs(4);
+/// The same for [`Case::QuiescentLoss`]. As with the default, all attempts of a backup generation
+/// fit into it.
+const QUIESCENT_INTERVAL: Duration = Duration::from_secs(4);
 
 const SETTINGS: &[&str] = &[
     "remote.store.url=file:///bucket",
@@ -100,7 +101,7 @@ struct Site {
 }
 
 pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
-    let interval = if case == Case::CalmLoss { CALM_INTERVAL } else { INTERVAL };
+    let interval = if case == Case::QuiescentLoss { QUIESCENT_INTERVAL } else { INTERVAL };
     let mut settings = Vec::from_iter(SETTINGS.iter().map(ToString::to_string));
     settings.push(format!("remote.backup.interval.ms={}", interval.as_millis()));
     let mut own = Vec::from_iter(settings.iter().map(String::as_str));
@@ -115,11 +116,11 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
     let mut scenario = Scenario { harness, sites: Vec::new() };
     scenario.add(site);
     Box::pin(scenario.await_backups()).await?;
-    if case != Case::CalmLoss {
+    if case != Case::QuiescentLoss {
         Box::pin(leader_changes::inject(&mut scenario)).await?;
     }
     for _ in 0..scenario.harness.rng.random_range(2..=4) {
-        if case != Case::CalmLoss && scenario.harness.rng.random_ratio(1, 3) {
+        if case != Case::QuiescentLoss && scenario.harness.rng.random_ratio(1, 3) {
             faults::fail_store(&mut scenario);
         }
         Box::pin(faults::inject(&mut scenario)).await?;
@@ -279,7 +280,7 @@ impl Scenario<'_> {
         }
         let states =
             Vec::from_iter(self.sites.iter().map(|site| (site.writes(), &site.audit.counts)));
-        bail!("the run waits in vain until {what}; the writes and the backups are {states:?}")
+        bail!("timed out waiting until {what}; the writes and the backups are {states:?}")
     }
 
     /// Waits until each cluster has taken records in all topics, and then a consistent backup.

@@ -1,5 +1,5 @@
-//! The model of a cluster: all that its clients were told, and the laws that the contents of a
-//! consistent backup must obey.
+//! The model of a cluster: all that its clients were told, and the invariants of the contents
+//! of a consistent backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -67,7 +67,7 @@ pub(super) struct Entry {
 pub(super) type Table = BTreeMap<Option<Bytes>, RecordId>;
 
 impl Contents {
-    /// Returns the record ids in a topic, with their places.
+    /// Returns the record ids in a topic, with their partitions and offsets.
     fn record_ids<'a>(
         &'a self,
         name: &'a str,
@@ -177,7 +177,7 @@ pub(super) struct Model {
     /// The changes to the table in their order, with the times of their acknowledgements.
     pub(super) changes: Vec<(Option<Instant>, Entry)>,
     /// The keys of the changes that have failed. Those may still take effect at any time.
-    pub(super) doubtful: BTreeSet<Option<Bytes>>,
+    pub(super) indeterminate: BTreeSet<Option<Bytes>>,
     /// The number of successful writes to each topic.
     pub(super) writes: BTreeMap<&'static str, u32>,
     /// True while no client may request the commit of a transaction.
@@ -211,8 +211,8 @@ impl Model {
             ensure!(found >= commit.offset, "it has offset {found} in place of {commit:?}");
         }
         let is_earlier = |(at, _): &(Option<Instant>, Entry)| at.is_some_and(|at| at < began);
-        let owed = self.changes.iter().rposition(is_earlier).map_or(0, |last| last + 1);
-        self.find_prefix(contents, owed).map(drop)
+        let required = self.changes.iter().rposition(is_earlier).map_or(0, |last| last + 1);
+        self.find_prefix(contents, required).map(drop)
     }
 
     /// Returns the model of a cluster that is restored with these contents.
@@ -243,14 +243,14 @@ impl Model {
     fn find_prefix(&self, contents: &Contents, least: usize) -> Result<usize> {
         let log = contents.logs.get(&partition(TABLE, 0));
         let mut found = log.map(Log::to_table).unwrap_or_default();
-        found.retain(|key, _| !self.doubtful.contains(key));
+        found.retain(|key, _| !self.indeterminate.contains(key));
         let mut table = Table::new();
         for count in 0..=self.changes.len() {
             if count >= least && table == found {
                 return Ok(count);
             }
             let next = self.changes.get(count).map(|(_, entry)| entry);
-            if let Some(entry) = next.filter(|entry| !self.doubtful.contains(&entry.key)) {
+            if let Some(entry) = next.filter(|entry| !self.indeterminate.contains(&entry.key)) {
                 entry.apply_to(&mut table);
             }
         }

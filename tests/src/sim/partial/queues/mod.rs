@@ -56,7 +56,7 @@ struct Queue {
     admin: Admin,
     model: RefCell<Model>,
     /// True once the workers no longer end by themselves.
-    is_calm: Cell<bool>,
+    is_quiescent: Cell<bool>,
     /// Makes all workers restart.
     restart: Notify,
 }
@@ -69,7 +69,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         plan,
         admin: harness.admin(),
         model: RefCell::new(Model::new(harness.world.clone(), plan)),
-        is_calm: Cell::new(false),
+        is_quiescent: Cell::new(false),
         restart: Notify::new(),
     };
     plan.create(&queue.admin).await?;
@@ -93,7 +93,7 @@ async fn direct(harness: &mut Harness, queue: &Queue) -> Result<()> {
         Box::pin(operator::move_leaders(harness, queue)),
         Box::pin(operator::unset_dead_letter_topic(queue)),
     )?;
-    queue.is_calm.set(true);
+    queue.is_quiescent.set(true);
     queue.drain().await?;
     if queue.plan.has_delays {
         Box::pin(reload::check(harness, queue)).await?;

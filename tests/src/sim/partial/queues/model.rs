@@ -148,12 +148,16 @@ impl Model {
         let what = format!("worker {worker} gets job {number} of {} ({count})", entry.job.of);
         self.world.log_event(Event::Note(what.clone()));
         match entry.allowed_at {
-            None => self.world.broken(format!("{what} again, although no worker has failed")),
-            Some(at) if now < at => self.world.broken(format!("{what} {:?} early", at - now)),
+            None => {
+                self.world.record_violation(format!("{what} again, although no worker has failed"))
+            }
+            Some(at) if now < at => {
+                self.world.record_violation(format!("{what} {:?} early", at - now))
+            }
             Some(_) => {}
         }
         if self.is_any_running(|other| self.are_ordered(other, &entry.job)) {
-            self.world.broken(format!("{what}, while a job with its key runs"));
+            self.world.record_violation(format!("{what}, while a job with its key runs"));
         }
         let entry = &mut self.entries[number];
         let expiry = asked_at + LOCK..now + LOCK;
@@ -229,7 +233,9 @@ impl Model {
         let waits = |entry: &Entry| self.deliverable_at(entry).is_some_and(is_long_ago);
         if let Some(number) = self.entries.iter().position(waits) {
             let of = &self.job(number).of;
-            self.world.broken(format!("job {number} of {of} waits while worker {worker} is idle"));
+            self.world.record_violation(format!(
+                "job {number} of {of} waits while worker {worker} is idle"
+            ));
         }
     }
 
@@ -237,19 +243,23 @@ impl Model {
     pub(super) fn read_dead_letter(&mut self, dead_letter: &Record) {
         let Some(entry) = number_in(&dead_letter.headers).map(|number| &mut self.entries[number])
         else {
-            return self.world.broken(format!("a dead letter has no content: {dead_letter:?}"));
+            return self
+                .world
+                .record_violation(format!("a dead letter has no content: {dead_letter:?}"));
         };
         let has_value = dead_letter.value.as_ref() == Some(&entry.job.value);
         if !has_value
             || dead_letter.key != entry.job.key
             || !dead_letter.headers.starts_with(&entry.headers)
         {
-            self.world
-                .broken(format!("a dead letter has another content: {:?}", dead_letter.headers));
+            self.world.record_violation(format!(
+                "a dead letter has another content: {:?}",
+                dead_letter.headers
+            ));
         }
         (entry.ready_at, entry.finished_at) = (None, Some(Instant::now()));
         entry.dead_letter_read_at = entry.finished_at;
-        let kind = if entry.job.kind == Kind::Bulky { "bulky letter" } else { "letter" };
+        let kind = if entry.job.kind == Kind::Bulky { "bulky dead letter" } else { "dead letter" };
         self.count(kind);
     }
 
@@ -265,14 +275,17 @@ impl Model {
                 (None, _) => self.plan.has_dead_letters && entry.job.kind != Kind::Easy,
             };
             if needs_dead_letter && entry.dead_letter_read_at.is_none() {
-                self.world.broken(format!("job {number} of {} has no dead letter", entry.job.of));
+                self.world.record_violation(format!(
+                    "job {number} of {} has no dead letter",
+                    entry.job.of
+                ));
             }
             if let (Some(unnamed), Some(at)) = (&unnamed, &entry.given_up) {
                 let is_late = entry.dead_letter_read_at > Some(unnamed.start);
                 waited += u32::from(at.end < unnamed.start && is_late);
             }
         }
-        self.counts.insert("letter that waited for a name", waited);
+        self.counts.insert("dead letter that waited for a name", waited);
     }
 
     /// Records that a delivery fails within a period.

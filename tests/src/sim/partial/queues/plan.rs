@@ -75,10 +75,10 @@ impl Plan {
     pub(super) async fn create(&self, admin: &Admin) -> Result<()> {
         let jobs =
             self.topics().map(|name| NewTopic::new(name.to_string()).partitions(self.partitions));
-        let letters =
+        let dead_letters =
             NewTopic::new(DEAD_LETTERS).partitions(1).config(DEAD_LETTER_ENABLE_KEY, "true");
         let limited = |new: NewTopic| new.config("max.message.bytes", BATCH_BYTES_MAX.to_string());
-        let topics: Vec<_> = jobs.chain([letters]).map(limited).collect();
+        let topics: Vec<_> = jobs.chain([dead_letters]).map(limited).collect();
         for (_, created) in admin.create_topics(&topics, false).await? {
             created?;
         }

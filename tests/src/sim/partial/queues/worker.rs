@@ -33,7 +33,7 @@ struct Worker<'a> {
     number: u32,
     membership: Membership,
     fetch_options: FetchOptions,
-    asks_in_turn: bool,
+    is_round_robin: bool,
     state: RefCell<WorkerState>,
     /// Announces each change of the state.
     changed: Notify,
@@ -72,7 +72,7 @@ pub(super) async fn work(queue: &Queue, slot: u32) {
 
 async fn fail_after(queue: &Queue, lifetime: Duration) {
     sleep(lifetime).await;
-    if !queue.plan.has_failures || queue.is_calm.get() {
+    if !queue.plan.has_failures || queue.is_quiescent.get() {
         std::future::pending().await
     }
 }
@@ -87,7 +87,7 @@ impl<'a> Worker<'a> {
             number,
             membership: Membership { cluster, plan: queue.plan, id },
             fetch_options: FetchOptions { records, is_exact: rng.random() },
-            asks_in_turn: rng.random(),
+            is_round_robin: rng.random(),
             state: RefCell::default(),
             changed: Notify::new(),
         }
@@ -95,8 +95,8 @@ impl<'a> Worker<'a> {
 
     async fn run(&self, sessions: &mut [Session], rng: &mut SmallRng) {
         self.log_event(&format!(
-            "starts with {:?}, in turn: {}",
-            self.fetch_options, self.asks_in_turn
+            "starts with {:?}, round-robin: {}",
+            self.fetch_options, self.is_round_robin
         ));
         tokio::join!(
             biased;
@@ -209,7 +209,7 @@ impl<'a> Worker<'a> {
         let asked = self.fetch_options.records.unsigned_abs() as usize;
         if got > asked {
             let what = format!("worker {} asks for {asked} records, and gets {got}", self.number);
-            self.queue.world.broken(what);
+            self.queue.world.record_violation(what);
         } else if got == asked && !self.fetch_options.is_exact {
             model.count("full response");
         }
@@ -222,7 +222,7 @@ impl<'a> Worker<'a> {
     /// Returns the partitions to fetch from a broker now.
     fn wanted_from(&self, broker: NodeId) -> Vec<PartitionId> {
         let state = self.state.borrow();
-        if !state.jobs.is_empty() || (self.asks_in_turn && state.is_asking) {
+        if !state.jobs.is_empty() || (self.is_round_robin && state.is_asking) {
             return Vec::new();
         }
         let image = self.queue.world.metadata.image();
@@ -232,7 +232,7 @@ impl<'a> Worker<'a> {
         };
         let leaders: BTreeSet<_> = state.assigned.iter().filter_map(leader_of).collect();
         let next = leaders.iter().find(|id| Some(**id) > state.asked).or(leaders.first());
-        if self.asks_in_turn && next != Some(&broker) {
+        if self.is_round_robin && next != Some(&broker) {
             return Vec::new();
         }
         state.assigned.iter().filter(|place| leader_of(place) == Some(broker)).copied().collect()

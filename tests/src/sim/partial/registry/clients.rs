@@ -74,7 +74,7 @@ impl<'a> Client<'a> {
         let field = format!("last{broker}");
         let request = post(format!("/subjects/{field}/versions"), &field);
         let reply = self.retry_until_done(broker, &request, OK).await?;
-        self.witness(reply["id"].as_i64().expect("a registration has an id"), &field);
+        self.check_id(reply["id"].as_i64().expect("a registration has an id"), &field);
         Ok(())
     }
 
@@ -87,7 +87,7 @@ impl<'a> Client<'a> {
             ensure!(found["id"] == id, "broker {broker} has {found} instead of id {id}");
             let found =
                 self.retry_until_done(broker, &get(format!("/schemas/ids/{id}")), OK).await?;
-            self.witness(id, &field_of(&found));
+            self.check_id(id, &field_of(&found));
         }
         for subject in purged {
             let request = get(format!("/subjects/{subject}/versions?deleted=true"));
@@ -118,7 +118,7 @@ impl<'a> Client<'a> {
         let reply = self.ask_any(&post(format!("/subjects/{subject}/versions"), &field)).await?;
         let id = reply["id"].as_i64().expect("a registration has an id");
         self.world.log_event(Event::Note(format!("{field} gets id {id} under {subject}")));
-        self.witness(id, &field);
+        self.check_id(id, &field);
         Some(id)
     }
 
@@ -133,16 +133,16 @@ impl<'a> Client<'a> {
         let known = self.model.borrow().fields.keys().copied().choose(&mut self.rng);
         let id = known.unwrap_or(0) + i64::from(self.rng.random_bool(0.5));
         if let Some(found) = self.ask_any(&get(format!("/schemas/ids/{id}"))).await {
-            self.witness(id, &field_of(&found));
+            self.check_id(id, &field_of(&found));
         }
     }
 
     /// Checks that an id has never had another schema.
-    fn witness(&self, id: i64, field: &str) {
+    fn check_id(&self, id: i64, field: &str) {
         let mut model = self.model.borrow_mut();
         let first = model.fields.entry(id).or_insert_with(|| field.to_owned());
         if first.as_str() != field {
-            self.world.broken(format!("id {id} has two schemas: {first} and {field}"));
+            self.world.record_violation(format!("id {id} has two schemas: {first} and {field}"));
         }
     }
 

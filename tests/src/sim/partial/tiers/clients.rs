@@ -142,8 +142,8 @@ impl Client {
         let sent = Instant::now();
         let written = timeout(TIMEOUT, producer.write(record)).await;
         let Some(offset) = written.ok().and_then(|it| it.ok()?.offset) else { return false };
-        let noted = self.model.facts().acknowledge(offset, record_id, sent);
-        self.report(noted);
+        let checked = self.model.facts().acknowledge(offset, record_id, sent);
+        self.report(checked);
         true
     }
 
@@ -157,11 +157,12 @@ impl Client {
         }
     }
 
-    /// Reads from the beginning until it has seen every record that it is owed.
+    /// Reads from the beginning until it has seen every record that it must get.
     pub(super) async fn read_all(mut self, is_committed_only: bool) {
-        let is_owed =
-            move |facts: &Facts, next| facts.owed(next, is_committed_only).next().is_some();
-        while self.continues() && !self.read(is_committed_only, is_owed).await {
+        let is_expected = move |facts: &Facts, next| {
+            facts.expected_records(next, is_committed_only).next().is_some()
+        };
+        while self.continues() && !self.read(is_committed_only, is_expected).await {
             sleep(PAUSE).await;
         }
     }
@@ -230,7 +231,10 @@ impl Client {
             !is_hidden,
             "read_committed returns {record_id:?} at {offset}, which has not committed"
         );
-        let skipped = facts.owed(next, is_committed_only).take_while(|(at, _)| *at < offset).last();
+        let skipped = facts
+            .expected_records(next, is_committed_only)
+            .take_while(|(at, _)| *at < offset)
+            .last();
         facts.denied.extend(skipped.map(|(at, _)| (at, "skips a record")));
         Ok(())
     }
@@ -255,7 +259,8 @@ impl Client {
 
     fn report(&self, checked: Result<()>) {
         if let Err(error) = checked {
-            self.world.broken(format!("client {} of {}: {error:#}", self.id, self.model.of));
+            self.world
+                .record_violation(format!("client {} of {}: {error:#}", self.id, self.model.of));
         }
     }
 }

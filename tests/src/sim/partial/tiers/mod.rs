@@ -196,7 +196,7 @@ impl<'a> Scenario<'a> {
         }
         let describe = |it: &Model| format!("{}: {:?}", it.of, running_replicas(self.harness, it));
         let replicas = Vec::from_iter(self.models().iter().map(describe));
-        bail!("the run waits in vain until {what}: {replicas:?}")
+        bail!("timed out waiting until {what}: {replicas:?}")
     }
 
     /// Waits until each topic has acknowledged some more records.
@@ -227,7 +227,7 @@ impl<'a> Scenario<'a> {
             let has_all = |_: &mut Self| {
                 let facts = kept.facts();
                 facts
-                    .owed(Offset::ZERO, true)
+                    .expected_records(Offset::ZERO, true)
                     .all(|(_, record_id)| facts.shared.contains(&record_id))
             };
             self.until("the share group has all records", has_all).await?;

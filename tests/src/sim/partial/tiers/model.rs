@@ -82,7 +82,7 @@ pub(super) struct Facts {
     uploaded: BTreeMap<Offset, Option<RecordId>>,
     /// The records that the share group has received.
     pub(super) shared: BTreeSet<RecordId>,
-    /// The offsets that readers did not get, and how. Only a log start beyond them excuses that.
+    /// The offsets that readers did not get, and how. Only a log start beyond them explains that.
     pub(super) denied: Vec<(Offset, &'static str)>,
     /// The highest log start so far.
     pub(super) start: Offset,
@@ -146,7 +146,7 @@ impl Facts {
     }
 
     /// Returns the records from an offset on that a reader must get.
-    pub(super) fn owed(
+    pub(super) fn expected_records(
         &self,
         from: Offset,
         is_committed_only: bool,

@@ -96,8 +96,8 @@ async fn trim(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
     };
     let admin = scenario.harness.admin();
     let wanted = [(model.of.clone(), Some(before))].into();
-    let answer = timeout(PROMPTLY, admin.delete_records(&wanted)).await;
-    if matches!(answer, Ok(Ok(each)) if each.iter().all(|(_, start)| start.is_ok())) {
+    let response = timeout(PROMPTLY, admin.delete_records(&wanted)).await;
+    if matches!(response, Ok(Ok(each)) if each.iter().all(|(_, start)| start.is_ok())) {
         let mut facts = model.facts();
         facts.trimmed = facts.trimmed.max(before);
     }
@@ -182,9 +182,9 @@ async fn retry_until_done(
     is_done: impl Fn(&Image) -> bool,
 ) -> Result<()> {
     let admin = scenario.harness.admin();
-    let mut answer = Ok(());
+    let mut response = Ok(());
     for _ in 0..ATTEMPTS {
-        answer = Box::pin(request(&admin)).await;
+        response = Box::pin(request(&admin)).await;
         let time = Duration::from_secs(2);
         if scenario
             .watch(time, |scenario| is_done(&scenario.harness.world.metadata.image()))
@@ -193,5 +193,5 @@ async fn retry_until_done(
             return Ok(());
         }
     }
-    bail!("a request of the owner has no effect: {answer:?}")
+    bail!("a request of the owner has no effect: {response:?}")
 }

@@ -3,7 +3,9 @@
 
 use super::{LIMIT, adopt, server, start_all, use_bootstrap_servers};
 use sapwood_tests::peers::{KafkaRelease, apache, java_classes};
-use sapwood_tests::process::{Child, Properties, free_port, is_serving, ran, run_sapwood, wait};
+use sapwood_tests::process::{
+    Child, Properties, free_port, is_serving, run_checked, run_sapwood, wait,
+};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -108,7 +110,7 @@ pub(super) fn run_round(round: usize, nodes: &[Properties], release: &str) {
     if release >= "3.5" {
         java.arg(brokers(nodes).map(Properties::scram_address).collect::<Vec<_>>().join(","));
     }
-    let output = ran("the application", &mut java, 2 * LIMIT);
+    let output = run_checked("the application", &mut java, 2 * LIMIT);
     output.unwrap_or_else(|error| panic!("round {round}: {error:#}"));
 }
 

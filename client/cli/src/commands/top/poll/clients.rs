@@ -34,8 +34,8 @@ impl Clients {
         let mut lost = Vec::from_iter(registered.iter().map(|broker| broker.id));
         let mut reports = Vec::new();
         let mut failure = None;
-        for (id, answer) in join_all(view.brokers.keys().copied().map(ask)).await {
-            match answer {
+        for (id, response) in join_all(view.brokers.keys().copied().map(ask)).await {
+            match response {
                 Ok(clients) => {
                     reports.extend(clients);
                     lost.retain(|other| *other != id);

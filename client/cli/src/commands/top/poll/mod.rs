@@ -72,13 +72,13 @@ pub(super) struct Interest {
 /// The outcome of one poll of a source.
 pub(super) struct Report {
     pub(super) source: Source,
-    pub(super) result: Result<Answer, Error>,
+    pub(super) result: Result<Sample, Error>,
     /// The time until the next poll.
     pub(super) pause: Duration,
 }
 
 /// The figures of one source.
-pub(super) enum Answer {
+pub(super) enum Sample {
     Clients(Clients),
     Partitions(Partitions),
     Groups(Groups),
@@ -107,17 +107,17 @@ impl Poller {
         let mut groups = groups::Sampler::default();
         tokio::join!(
             Box::pin(self.repeat(Source::Clients, async |admin| {
-                Clients::ask(admin).await.map(Answer::Clients)
+                Clients::ask(admin).await.map(Sample::Clients)
             })),
             Box::pin(self.repeat(Source::Partitions, async |admin| {
-                partitions.ask(admin).await.map(Answer::Partitions)
+                partitions.ask(admin).await.map(Sample::Partitions)
             })),
             Box::pin(self.repeat(Source::Groups, async |admin| {
                 let interest = self.interest.borrow().clone();
-                groups.ask(admin, &interest).await.map(Answer::Groups)
+                groups.ask(admin, &interest).await.map(Sample::Groups)
             })),
             Box::pin(self.repeat(Source::HealthReport, async |admin| {
-                Ok(Answer::HealthReport(Box::pin(health_report(admin)).await))
+                Ok(Sample::HealthReport(Box::pin(health_report(admin)).await))
             })),
         );
         Error::Closed
@@ -126,15 +126,15 @@ impl Poller {
     async fn repeat(
         &self,
         source: Source,
-        mut ask: impl AsyncFnMut(&Admin) -> Result<Answer, Error>,
+        mut ask: impl AsyncFnMut(&Admin) -> Result<Sample, Error>,
     ) {
         let admin = self.short_timeout_admin();
         let cost = &self.costs[source as usize];
         let mut interest = self.interest.clone();
         while interest.wait_for(|interest| interest.wants(source, cost.get())).await.is_ok() {
             let result = ask(&admin).await;
-            if let Ok(answer) = &result {
-                cost.set(self.cost(answer));
+            if let Ok(response) = &result {
+                cost.set(self.cost(response));
             }
             let pause = pause(source, cost.get(), self.interval);
             if self.reports.send(Report { source, result, pause }).await.is_err() {
@@ -144,13 +144,13 @@ impl Poller {
         }
     }
 
-    fn cost(&self, answer: &Answer) -> usize {
-        match answer {
-            Answer::Clients(clients) => clients.cost(),
-            Answer::Partitions(partitions) => partitions.all.len(),
-            Answer::Groups(groups) => groups.cost(),
+    fn cost(&self, response: &Sample) -> usize {
+        match response {
+            Sample::Clients(clients) => clients.cost(),
+            Sample::Partitions(partitions) => partitions.all.len(),
+            Sample::Groups(groups) => groups.cost(),
             // The health report looks at everything that the other sources list.
-            Answer::HealthReport(_) => {
+            Sample::HealthReport(_) => {
                 self.costs[..Source::HealthReport as usize].iter().map(Cell::get).sum()
             }
         }

@@ -90,9 +90,10 @@ impl Sampler {
             return replicas;
         }
         let ask = async |id: NodeId| (id, admin.log_dirs_on(id).await);
-        for (id, answer) in join_all(view.brokers.keys().copied().map(ask)).await {
-            self.last.is_denied |= answer.as_ref().is_err_and(|error| error.kind() == Kind::Denied);
-            let dirs = answer.into_iter().flatten().filter_map(|(_, dir)| dir.ok());
+        for (id, response) in join_all(view.brokers.keys().copied().map(ask)).await {
+            self.last.is_denied |=
+                response.as_ref().is_err_and(|error| error.kind() == Kind::Denied);
+            let dirs = response.into_iter().flatten().filter_map(|(_, dir)| dir.ok());
             let here = dirs.flat_map(|dir| dir.partitions).filter(|replica| !replica.is_future);
             replicas.extend(here.map(|replica| (id, replica)));
         }

@@ -8,7 +8,7 @@ use protocol::extension::TopicActivity;
 use tokio::time::Instant;
 
 use super::{Item, Point, Tone, Value};
-use crate::commands::top::poll::{Answer, Clients, Groups, Partitions, Report, Source};
+use crate::commands::top::poll::{Clients, Groups, Partitions, Report, Sample, Source};
 
 /// The time that a report may be late before its figures count as old.
 const GRACE: Duration = Duration::from_secs(6);
@@ -35,19 +35,19 @@ struct PollStatus {
 impl Facts {
     pub(super) fn apply(&mut self, report: Report, now: Instant) {
         let status = &mut self.statuses[report.source as usize];
-        let answer = match report.result {
-            Ok(answer) => answer,
+        let response = match report.result {
+            Ok(response) => response,
             Err(error) => {
                 status.error = Some(error);
                 return;
             }
         };
         *status = PollStatus { answered_at: Some(now), pause: report.pause, error: None };
-        match answer {
-            Answer::Clients(clients) => self.clients = clients,
-            Answer::Partitions(partitions) => self.partitions = partitions,
-            Answer::Groups(groups) => self.groups = groups,
-            Answer::HealthReport(health_report) => self.health_report = Some(health_report),
+        match response {
+            Sample::Clients(clients) => self.clients = clients,
+            Sample::Partitions(partitions) => self.partitions = partitions,
+            Sample::Groups(groups) => self.groups = groups,
+            Sample::HealthReport(health_report) => self.health_report = Some(health_report),
         }
     }
 

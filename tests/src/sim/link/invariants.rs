@@ -1,5 +1,5 @@
-//! The laws of a link, in addition to the [guarantees](crate::sim::check) that every cluster gives to
-//! its clients.
+//! The invariants of a link, in addition to the [guarantees](crate::sim::check) that every
+//! cluster gives to its clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,7 +28,7 @@ const TICKS_PER_OFFSET_CHECK: u32 = 50;
 
 const INSPECTOR: u32 = 61;
 
-/// Checks two laws while the run lasts, and never returns:
+/// Checks two invariants while the run lasts, and never returns:
 ///
 /// - The cluster in which new records originate has every acknowledged record on its disks,
 ///   whichever cluster has acknowledged it.
@@ -79,7 +79,7 @@ impl Commits {
                 let end = self.ends.entry(of.clone()).or_default();
                 if *end < *offset && !has_just_lost && !awaits_retries(world) {
                     let side = world.name;
-                    world.broken(format!(
+                    world.record_violation(format!(
                         "{side}: group {group} is at {of}@{offset}, but the log ends at {end}"
                     ));
                 }
@@ -136,7 +136,7 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
             || metrics().any(|of| source.durability.has_restarted(&of));
         if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
-            here.broken(format!(
+            here.record_violation(format!(
                 "the copy of the metrics topic has stopped without a cause: {why}"
             ));
         }
@@ -154,7 +154,7 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
             Admin::new(here.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
         match differing {
             Some((of, offset)) if Instant::now() >= limit => {
-                here.broken(format!("the clusters differ at {of}@{offset}: {links:?}"));
+                here.record_violation(format!("the clusters differ at {of}@{offset}: {links:?}"));
                 return Logs::new();
             }
             Some(_) => sleep(Duration::from_secs(5)).await,
