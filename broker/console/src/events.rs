@@ -70,7 +70,8 @@ struct EventCopy {
 pub(crate) async fn record(broker: &Broker, events: &Mutex<Events>) {
     let mut images = broker.controller().subscribe();
     let mut old = images.borrow_and_update().clone();
-    let active = || broker.controller().leader().filter(|_| !broker.peers().is_unanswered());
+    let active =
+        || broker.controller().leader().filter(|_| !broker.peers().are_controllers_silent());
     let mut controller = active();
     events.lock().complete_since = broker.date();
     while !matches!(tokio::time::timeout(SAMPLE_INTERVAL, images.changed()).await, Ok(Err(_))) {

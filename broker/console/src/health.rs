@@ -104,7 +104,7 @@ fn not_stopping(console: &Console) -> Check {
 }
 
 fn controller(broker: &Broker) -> Check {
-    if broker.peers().is_unanswered() {
+    if broker.peers().are_controllers_silent() {
         return Check::new(
             "controller",
             false,

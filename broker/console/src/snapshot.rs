@@ -102,7 +102,8 @@ impl ClusterSnapshot {
         let image = broker.image();
         // The controller may answer requests even though its metadata updates no longer reach this
         // node.
-        let controller = confirmed_leader(&quorum).filter(|_| !broker.peers().is_unanswered());
+        let controller =
+            confirmed_leader(&quorum).filter(|_| !broker.peers().are_controllers_silent());
         let is_broker = broker.config().node.process_roles.broker;
         let members = answers.into_iter().filter_map(|(id, answer)| {
             let registered = image.brokers().get(id)?;

@@ -10,8 +10,8 @@
 //!                      journal.erase(..)               overwrites released entries with zeros
 //! ```
 //! The journal is only an optimization. Whenever it does not accept an append, an ordinary flush
-//! makes that append durable. It exists from the first append until a clean shutdown, and
-//! `meta.properties` has its salt for that time.
+//! makes that append durable. It exists from the first append until a clean shutdown, or until it
+//! has been replayed after a crash. `meta.properties` has its salt for that time.
 //!
 //! # Structure
 //!
@@ -29,9 +29,11 @@
 //!    into its segments, syncs them, and revokes the log's id, so that they are never applied
 //!    again. The log's ordinary recovery follows. If entries may be missing, the log is marked as
 //!    [suspect](crate::log::Log::suspect_from), so that the broker compares it with the other
-//!    replicas before it leads.
+//!    replicas before it leads. A partition that was moved to another log dir after the crash is
+//!    restored from the journal that [has its entries](Journal::has_entries_for).
 //! 3. [`Journal::discard`] removes the old journal once all logs are open. Until then, the journal
-//!    accepts no appends. After another crash, these steps are simply repeated.
+//!    accepts no appends. After another crash, these steps are repeated, but the entries of a
+//!    revoked id are skipped.
 
 mod backlog;
 mod block;

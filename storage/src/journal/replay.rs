@@ -116,8 +116,9 @@ impl Replay {
         false
     }
 
-    /// Restores the segments in a partition's directory, and revokes the log's id, because recovery
-    /// may rewrite them. The revocation becomes durable when recovery syncs the directory.
+    /// Restores the segments in a partition's directory, and revokes the log's id if it has
+    /// entries, because recovery may rewrite them. The revocation becomes durable when recovery
+    /// syncs the directory.
     pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let mut base_offsets = BTreeSet::new();
@@ -159,6 +160,7 @@ impl Replay {
                 replayed.is_incomplete = true;
             }
             // The restored bytes are synced, so the entries are not needed after another crash.
+            // A later replay then cannot tell that they did not fit.
             id.revoke(disk, folder)?;
         }
         Ok(replayed)

@@ -9,7 +9,8 @@
 //! 3. It sends [`CompleteHandovers`], and the controller moves the leadership ([`complete`]).
 //!
 //! The request is a compare-and-swap on the partition epoch. A leader that sees a later epoch
-//! therefore knows that its request can no longer take effect, and may append again.
+//! therefore knows that its request can no longer take effect, and may append again, unless it
+//! is shutting down.
 //!
 //! The leader limits the wait, so the controller needs no timer. Failures never wait: the next
 //! leader is elected at once, which also ends the handover.

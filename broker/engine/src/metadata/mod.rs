@@ -51,8 +51,8 @@ pub use feature::{
     REMOTE_VERSION, SHARE_VERSION, UnknownFeature,
 };
 pub use image::{
-    Acls, Anomaly, BackupGeneration, Broker, Brokers, ConfigValues, Configs, Credentials, Entries,
-    History, Image, Links, MissedMarker, Partition, PartitionStateIndex, ProducerIds, QuotaValues,
+    Acls, Anomaly, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, History, Image,
+    LastGeneration, Links, MissedMarker, Partition, PartitionStateIndex, ProducerIds, QuotaValues,
     Quotas, Remote, Restored, Tokens, Topic, Topics, Trash, TrashState, TrashedTopic, Users,
 };
 pub use link::{Link, LinkedItem, LinkedTopic};

@@ -12,7 +12,8 @@
 //! A seal lasts for one partition epoch. The controller moves the leadership only in that epoch, so
 //! the leader appends nothing that its successor would lack. Any later epoch either makes this
 //! broker a follower, or ends the seal. Only [`Partition::unseal`] ends it earlier, and gives up
-//! that guarantee.
+//! that guarantee. A broker that is shutting down seals for the whole leader epoch instead
+//! ([`Partition::seal_permanently`]).
 
 use protocol::ids::NodeId;
 

@@ -88,7 +88,7 @@ pub struct RetentionContext {
     pub date: Option<TimestampMs>,
     /// True if the topic has just left the trash, and its owner has had no chance to raise
     /// `retention.ms`.
-    pub is_undeleted: bool,
+    pub is_retention_paused: bool,
     /// True if this broker's disk is nearly full, or another broker's is full.
     pub is_space_short: bool,
     /// True if the partition will accept no writes once the disks that are under pressure have
@@ -198,8 +198,9 @@ fn start_for_limit<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Option<Offset> {
     let RetentionInputs { context, is_damaged, is_unlisted, offsets, .. } = *inputs;
-    let RetentionContext { policy, is_undeleted, is_space_short, would_reject_writes, .. } =
-        context;
+    let RetentionContext {
+        policy, is_retention_paused, is_space_short, would_reject_writes, ..
+    } = context;
     // The sizes and timestamps of the segments may be wrong, or are not all known.
     if is_damaged || is_unlisted {
         return None;
@@ -207,7 +208,7 @@ fn start_for_limit<S: Iterator<Item = SegmentAge>>(
     match reason {
         DeletionReason::Age => {
             // The owner first gets a chance to raise `retention.ms`, unless the disks are filling.
-            if is_undeleted && !is_space_short {
+            if is_retention_paused && !is_space_short {
                 return None;
             }
             end_of_expired(policy.retention_ms?, inputs, segments)
@@ -448,8 +449,8 @@ mod tests {
         ("damage", |inputs| inputs.is_damaged = true, [0, 0, 0, 0, 60, 0]),
         ("unlisted remote segments", |inputs| inputs.is_unlisted = true, [0, 0, 0, 0, 60, 0]),
         ("remote-only records", |inputs| inputs.offsets.local_start = Offset(20), [60, 60, 60, 60, 60, 0]),
-        ("an undelete", |inputs| inputs.context.is_undeleted = true, [0, 60, 60, 60, 60, 0]),
-        ("an undelete on a full disk", |inputs| (inputs.context.is_undeleted, inputs.context.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
+        ("an undelete", |inputs| inputs.context.is_retention_paused = true, [0, 60, 60, 60, 60, 0]),
+        ("an undelete on a full disk", |inputs| (inputs.context.is_retention_paused, inputs.context.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
         ("a transaction", |inputs| inputs.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
         ("a slow follower", |inputs| (inputs.offsets.last_stable, inputs.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
         ("an untrusted clock", |inputs| inputs.context.date = None, [0, 0, 0, 0, 60, 0]),

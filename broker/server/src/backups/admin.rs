@@ -129,7 +129,7 @@ pub(crate) async fn initialize(backups: &Backups) -> Result<(), ApiError> {
     let backup_generation =
         BackupGeneration::begin(backups, backups.node.platform.random.uuid()).await?;
     report_all_as_missing(backups).await?;
-    backup_generation.announce(backups, bucket).await
+    backup_generation.write_empty_backup(backups, bucket).await
 }
 
 /// Reports all remote segments as missing, before a store without this cluster's backups becomes

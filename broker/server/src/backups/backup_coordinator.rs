@@ -122,7 +122,7 @@ impl BackupCoordinator {
         // Brokers upload nothing until they see an own backup, so the first one must be empty.
         if !listing.has_own(image.remote()) {
             let generation = series.lock().await.next_generation(&self.backups).await?;
-            return generation.announce(&self.backups, &self.bucket).await;
+            return generation.write_empty_backup(&self.backups, &self.bucket).await;
         }
         self.start_gc_if_due(listing, image);
         if now >= self.next_backup_at {

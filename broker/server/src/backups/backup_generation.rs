@@ -100,7 +100,7 @@ impl BackupGeneration {
     }
 
     /// Writes an empty backup, which declares the bucket to be this cluster's.
-    pub(super) async fn announce(
+    pub(super) async fn write_empty_backup(
         &self,
         backups: &Backups,
         bucket: &Bucket,

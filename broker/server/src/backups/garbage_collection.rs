@@ -2,7 +2,9 @@
 //! others. No other code deletes remote segments and incremental segments.
 //!
 //! Retention and the deletion of a topic only remove remote segments from the metadata. Their
-//! objects stay until the backups that refer to them have expired, and are then deleted here.
+//! objects stay until the backups that refer to them have expired, and are then deleted here. The
+//! delay thus depends on `remote.backup.keep.ms` and `remote.gc.interval.ms`. A backup with a wrong
+//! checksum keeps no object.
 //!
 //! It is a mark-and-sweep collector, whose roots are the metadata and the backups. Leaders upload
 //! and the backup coordinator takes backups while it runs, so its steps must keep their order:
@@ -33,6 +35,9 @@
 //! - A restore that begins after step 4 reads a backup in the live set, or a later one.
 //!
 //! So the last step may take any time, and no step depends on a clock.
+//!
+//! One case is not covered: a former backup coordinator may still be writing a backup whose
+//! generation precedes those of this one. That backup may refer to objects that step 6 deletes.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -100,7 +105,7 @@ struct MarkResult {
 }
 
 /// The result of steps 4 and 5.
-struct Fence {
+struct ReadBarrier {
     /// The backups that existed when the generation was committed.
     listing: Listing,
     generation: BackupGeneration,
@@ -151,9 +156,9 @@ impl GarbageCollection {
 
         // Steps 4 and 5.
         let mut attempts = 1;
-        let fence = loop {
-            match self.fence_other_writers(backups, remote, &mut marked.live_set).await {
-                Ok(fence) => break fence,
+        let barrier = loop {
+            match self.check_other_writers(backups, remote, &mut marked.live_set).await {
+                Ok(barrier) => break barrier,
                 // Only a failure of the store may be transient. The lock on the series is free
                 // during the pause, so backups continue.
                 Err(error) if error.code == ErrorCode::KafkaStorageError && attempts < ATTEMPTS => {
@@ -165,7 +170,7 @@ impl GarbageCollection {
         };
 
         // Step 6.
-        let garbage = compute(backups, move || marked.into_garbage(&fence)).await?;
+        let garbage = compute(backups, move || marked.into_garbage(&barrier)).await?;
         delete(&*remote.bucket, &garbage).await
     }
 
@@ -259,12 +264,12 @@ impl GarbageCollection {
 
     /// Steps 4 and 5. Completes the live set, or fails if another broker or cluster may need
     /// objects that it lacks.
-    async fn fence_other_writers(
+    async fn check_other_writers(
         &self,
         backups: &Backups,
         remote: &Remote,
         live_set: &mut LiveSet,
-    ) -> Result<Fence, ApiError> {
+    ) -> Result<ReadBarrier, ApiError> {
         // While this is locked, this broker writes no backup that the listing could miss.
         let mut series = self.series.lock().await;
         if !series.has_generations() {
@@ -288,7 +293,7 @@ impl GarbageCollection {
             let message = "the store has a backup of another cluster, or none of this one; see `sapwood cluster backups`";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
-        Ok(Fence { listing, generation })
+        Ok(ReadBarrier { listing, generation })
     }
 }
 
@@ -364,8 +369,8 @@ impl MarkResult {
         report
     }
 
-    /// Step 6. Returns the candidates that nothing needs after the fence.
-    fn into_garbage(self, Fence { listing, generation }: &Fence) -> Vec<ObjectName> {
+    /// Step 6. Returns the candidates that nothing needs after steps 4 and 5.
+    fn into_garbage(self, ReadBarrier { listing, generation }: &ReadBarrier) -> Vec<ObjectName> {
         let metadata = generation.image.remote();
         assert!(self.candidates.len() <= CANDIDATES_MAX, "one collection deletes a bounded number");
         assert!(listing.allows_gc(metadata), "another cluster may need the candidates");

@@ -11,13 +11,17 @@
 //! 4. The backup coordinator combines the reports with the image, and writes the backup. Only this
 //!    last write makes it visible, so a backup that is interrupted leaves nothing but garbage.
 //!
-//! A backup is *consistent* if all partitions and coordinators have reported, and no transaction
-//! has committed during step 1. After three inconsistent attempts, the last one is written anyway,
-//! and its name says so. The consecutive backups of one backup coordinator form an *incremental
-//! series*, which lasts up to an hour, and whose backups share their incremental segments.
+//! A backup is *consistent* if all uploaded partitions and all coordinators have reported, no
+//! transaction has committed during step 1, and no undeleted partition still lacks a commit marker.
+//! After three inconsistent attempts, the last one is written anyway, and its name says so.
+//!
+//! The consecutive backups of one backup coordinator form an *incremental series*, which lasts up
+//! to an hour, and whose backups share their incremental segments. Within a series, no backup
+//! follows a consistent one until a log or the metadata changes.
 //!
 //! A backup is *own* if this cluster's metadata has its backup generation, and *foreign* otherwise.
-//! A foreign backup shows that another cluster may need objects in the same bucket.
+//! A foreign backup shows that another cluster may need objects in the same bucket. Brokers upload
+//! nothing until they see an own backup, so the first one is *empty*, and cannot be restored.
 //!
 //! | module | subject |
 //! |---|---|

@@ -93,7 +93,7 @@ async fn send_heartbeats(
         if answer.is_err() && broker.node.peers.is_last_alive().await {
             broker.node.peers.lease.record_alone();
         }
-        logged.update_unanswered(broker.node.peers.is_unanswered());
+        logged.update_unanswered(broker.node.peers.are_controllers_silent());
         let pause = match answer {
             Ok(Ok(_)) if outcome == HeartbeatOutcome::Confirmed || phase == Phase::Starting => {
                 interval

@@ -44,7 +44,7 @@ pub(super) async fn drain_queues(broker: &Broker) {
     tokio::select! {
         // The first poll marks the broker as stopping.
         biased;
-        () = broker.queues.drain(|| has_possible_successor(broker) && !broker.node.peers.is_unanswered()) => {}
+        () = broker.queues.drain(|| has_possible_successor(broker) && !broker.node.peers.are_controllers_silent()) => {}
         () = announce => {}
     }
 }

@@ -65,7 +65,7 @@ pub struct HostedPartition {
     pub(super) has_remote_only_warning: AtomicBool,
     pub(super) upload: UploadProgress,
     /// The start and the end of its log when the backups last asked for changes.
-    pub(super) probed: Mutex<(Offset, Offset)>,
+    pub(super) checked_bounds: Mutex<(Offset, Offset)>,
     pub(super) membership: Membership,
     monitors: Monitors,
     pub(super) by_dir: Arc<ByDir>,
@@ -208,7 +208,7 @@ impl HostedPartition {
             producer_reservations: Mutex::default(),
             oversized: Oversized::default(),
             upload: UploadProgress::default(),
-            probed: Mutex::default(),
+            checked_bounds: Mutex::default(),
             has_remote_only_warning: AtomicBool::new(false),
             membership: dirty_sets.register(hosted),
             monitors,

@@ -132,7 +132,7 @@ impl Peers {
     }
 
     /// Returns whether the controllers have been silent for a session timeout.
-    pub fn is_unanswered(&self) -> bool {
+    pub fn are_controllers_silent(&self) -> bool {
         self.lease.unanswered_for().is_some_and(|time| time >= self.session())
     }
 

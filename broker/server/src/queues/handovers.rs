@@ -60,7 +60,8 @@ impl Queues {
         }
         let partition = image.topics().by_id(key.topic)?.partition(key.partition)?;
         // Without a controller, a handover cannot end.
-        (partition.successor.is_some() && !self.node.peers.is_unanswered()).then_some(Pause::Moving)
+        (partition.successor.is_some() && !self.node.peers.are_controllers_silent())
+            .then_some(Pause::Moving)
     }
 
     /// Stops delivering permanently, and waits until members have finished their records, as long

@@ -8,7 +8,8 @@
 //! 1. The controller names a *successor* in the metadata (`engine::controller::handovers`).
 //! 2. The leader waits until share groups have finished the records that they hold, for
 //!    `group.share.handover.timeout.ms` at most. Producers continue meanwhile.
-//! 3. It *seals* the partition: it refuses records, so the end of the log stays fixed.
+//! 3. It *seals* the partition: it refuses records, so the end of the log stays fixed. The
+//!    response, `NOT_LEADER_OR_FOLLOWER`, waits up to a second, to name the next leader.
 //! 4. It waits until the successor has fetched up to that end, and no produce request waits for its
 //!    acknowledgement, for `broker.session.timeout.ms` at most.
 //! 5. It sends [`CompleteHandovers`], with the followers that have caught up.
@@ -18,8 +19,9 @@
 //! Either decision raises the partition epoch, and a seal lasts for only one partition epoch. The
 //! request is a compare-and-swap on that epoch, so it is safe to repeat, and a delayed copy cannot
 //! move a partition that has accepted records in a later epoch. The exception is a leader that no
-//! controller answers: it [ends the seal](Handover::suspend) within the epoch, so a delayed request
-//! can then lose records that were written with `acks=1`.
+//! controller has answered for a session timeout: it [ends the seal](Handover::suspend) within the
+//! epoch, so a delayed request can then lose records that were written with `acks=1`. A broker that
+//! is shutting down keeps its partitions sealed, even if their handovers are cancelled.
 //!
 //! The metadata is the only durable state. This task keeps just the times at which its waits began.
 
@@ -90,7 +92,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
     loop {
         handovers = current_handovers(&replication, &replication.node.image(), handovers);
 
-        let is_controller_down = replication.node.peers.is_unanswered();
+        let is_controller_down = replication.node.peers.are_controllers_silent();
         if is_suspended != is_controller_down {
             is_suspended = is_controller_down;
             // Share groups pause for a handover only while it can end.
@@ -321,7 +323,7 @@ impl Handover {
                 successor = %self.successor,
                 from = unreplicated.as_ref().map(|offsets| offsets.start.get()),
                 up_to = unreplicated.map(|offsets| offsets.end.get()),
-                "a successor has not caught up within broker.session.timeout.ms. If this broker is stopping, the records at these offsets that were written with acks=1 may be lost. Otherwise it stays the leader"
+                "a successor has not caught up within broker.session.timeout.ms. If this broker is stopping, the records at these offsets that were written with acks=1 may be lost. Otherwise it stays the leader, or hands over to another follower that has caught up"
             );
         }
         // If the metadata still names a successor after this report, that is a new attempt with

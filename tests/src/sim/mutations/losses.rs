@@ -57,7 +57,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Losses,
         file: "broker/engine/src/partition/retention.rs",
         place: "if «is_damaged» || is_unlisted {",
-        wrong: "is_damaged || is_undeleted",
+        wrong: "is_damaged || is_retention_paused",
     },
     Mutation {
         description: "a new retention.ms is ignored after an undelete (was a real bug)",

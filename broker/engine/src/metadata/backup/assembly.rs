@@ -106,7 +106,8 @@ impl Assembly {
         if self.inconsistency.is_some() { BackupKind::Inconsistent } else { BackupKind::Consistent }
     }
 
-    /// Returns whether the previous backup can add something.
+    /// Returns whether the previous backup can add something. A consistent backup has gaps too if a
+    /// topic is in the trash.
     pub fn has_gaps(&self) -> bool {
         !(self.missing_logs.is_empty() && self.missing_coordinators.is_empty())
     }

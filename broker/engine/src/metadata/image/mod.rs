@@ -44,7 +44,7 @@ pub use history::{History, MissedMarker, TrashState};
 pub use links::Links;
 pub use producer_ids::ProducerIds;
 pub use quotas::{QuotaValues, Quotas};
-pub use remote::{BackupGeneration, Remote};
+pub use remote::{LastGeneration, Remote};
 pub use state_index::{Anomaly, PartitionStateIndex};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};

@@ -17,14 +17,14 @@ const SERIES_MAX: usize = 4_096;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Remote {
     logs: ChunkedMap<(TopicId, PartitionIndex), RemoteLog>,
-    all_series: ChunkedMap<Uuid, BackupGeneration>,
+    all_series: ChunkedMap<Uuid, LastGeneration>,
     damage: Damage,
 }
 
 /// The last backup generation of an incremental series, which is the backups that one process takes
 /// within an hour. The backup of that generation may not have been written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BackupGeneration {
+pub struct LastGeneration {
     /// Its number. All incremental series share one sequence of numbers.
     pub number: u64,
     /// The time at which it began.
@@ -76,12 +76,12 @@ impl Remote {
 
     /// Returns the last backup generation of an incremental series, if that series is this
     /// cluster's.
-    pub fn backup_generation(&self, series: Uuid) -> Option<BackupGeneration> {
+    pub fn backup_generation(&self, series: Uuid) -> Option<LastGeneration> {
         self.all_series.get(&series).copied()
     }
 
     /// Returns the last backup generation of all.
-    pub fn last_generation(&self) -> Option<BackupGeneration> {
+    pub fn last_generation(&self) -> Option<LastGeneration> {
         self.all_series.values().copied().max_by_key(|generation| generation.number)
     }
 
@@ -120,7 +120,7 @@ impl Remote {
     pub(super) fn fold_backup(&mut self, record: &BackupRecord) {
         self.all_series.insert(
             record.series,
-            BackupGeneration { number: record.backup_generation, time: record.time },
+            LastGeneration { number: record.backup_generation, time: record.time },
         );
         if self.all_series.len() > SERIES_MAX {
             // A claimed incremental series may have any number.

@@ -91,8 +91,8 @@ impl IncrementalSegments {
         let mut earlier = std::mem::take(&mut self.sequences);
         let mut logs = Vec::with_capacity(snapshots.len());
         let mut pending = Vec::new();
-        for LogSnapshot { mut log, incremental_segment, last_stable, .. } in snapshots {
-            if let Some((hosted, tail)) = incremental_segment {
+        for LogSnapshot { mut log, tail, last_stable, .. } in snapshots {
+            if let Some((hosted, tail)) = tail {
                 let log_version = (log.leader_epoch, tail.truncations());
                 let start = log.incremental_start;
                 let sequence = match earlier.remove(&log.partition) {

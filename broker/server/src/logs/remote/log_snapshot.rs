@@ -19,7 +19,7 @@ pub(crate) struct LogSnapshot {
     /// Its entry in a backup, still without a slice sequence.
     pub(crate) log: LogBackup,
     /// Its records after the remote segments, if it has any.
-    pub(crate) incremental_segment: Option<(Arc<HostedPartition>, TailSnapshot)>,
+    pub(crate) tail: Option<(Arc<HostedPartition>, TailSnapshot)>,
     /// No remote segment can pass this offset.
     pub(crate) last_stable: Offset,
     awaiting_markers: Vec<ProducerId>,
@@ -44,7 +44,7 @@ impl Partitions {
                 continue;
             };
             let bounds = (offsets.start, offsets.end);
-            let previous = std::mem::replace(&mut *work_item.hosted.probed.lock(), bounds);
+            let previous = std::mem::replace(&mut *work_item.hosted.checked_bounds.lock(), bounds);
             has_moved |= previous != bounds;
             work_item.end(None);
         }
@@ -103,7 +103,7 @@ impl Partitions {
             );
             return Some(LogSnapshot {
                 log,
-                incremental_segment: None,
+                tail: None,
                 last_stable,
                 awaiting_markers: Vec::new(),
             });
@@ -126,7 +126,7 @@ impl Partitions {
                 slice_sequence,
                 coverage,
             },
-            incremental_segment: tail.map(|tail| (Arc::clone(hosted), tail)),
+            tail: tail.map(|tail| (Arc::clone(hosted), tail)),
             last_stable,
             awaiting_markers: partition.blocked_producers().to_vec(),
         })

@@ -63,7 +63,7 @@ impl Partitions {
         RetentionContext {
             policy: self.policy(&hosted.id.topic, config),
             date: self.node.peers.trusted_date(),
-            is_undeleted: history.is_some_and(|history| history.state.is_retention_paused),
+            is_retention_paused: history.is_some_and(|history| history.state.is_retention_paused),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
             would_reject_writes: false,
