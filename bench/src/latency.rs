@@ -61,8 +61,8 @@ impl Latencies {
     }
 
     /// Returns the duration at this quantile, from 0 to 1.
-    pub fn quantile(&self, share: f64) -> Duration {
-        Duration::from_micros(self.microseconds.value_at_quantile(share)).min(self.longest)
+    pub fn quantile(&self, quantile: f64) -> Duration {
+        Duration::from_micros(self.microseconds.value_at_quantile(quantile)).min(self.longest)
     }
 }
 

@@ -43,7 +43,7 @@ enum Phase {
     Building,
     Draining,
     /// Readers caught up at this time.
-    Level(Duration),
+    CaughtUp(Duration),
     Over,
 }
 
@@ -73,10 +73,10 @@ impl BacklogPhases {
             Phase::Before if now >= self.begins => (Phase::Building, Action::Pause),
             Phase::Building if lag.bytes >= self.backlog.bytes => (Phase::Draining, Action::Resume),
             Phase::Draining if lag.records <= self.backlog.records_left => {
-                self.phase = Phase::Level(now);
+                self.phase = Phase::CaughtUp(now);
                 return None;
             }
-            Phase::Level(since) if now >= since + self.holds => (Phase::Over, Action::Halt),
+            Phase::CaughtUp(since) if now >= since + self.holds => (Phase::Over, Action::Halt),
             _ if is_stalled => (Phase::Over, Action::GiveUp),
             _ => return None,
         };
@@ -90,7 +90,7 @@ impl BacklogPhases {
         let progress = match self.phase {
             Phase::Building => lag.bytes,
             Phase::Draining => u64::MAX - lag.records,
-            Phase::Before | Phase::Level(_) | Phase::Over => return false,
+            Phase::Before | Phase::CaughtUp(_) | Phase::Over => return false,
         };
         if progress > self.furthest.0 {
             self.furthest = (progress, now);

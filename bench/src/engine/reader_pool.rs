@@ -36,7 +36,7 @@ impl ReaderPool {
         plan: &Plan,
         written: &[(ProducerKey, NumberSet)],
     ) -> (Option<IntegrityReport>, Vec<String>) {
-        let is_whole = self.has_read_everything(plan);
+        let has_read_everything = self.has_read_everything(plan);
         for shard in self.shards {
             shard.join();
         }
@@ -48,7 +48,7 @@ impl ReaderPool {
                 verifier.wrote(*producer_key, numbers);
             }
             let mut seen = verifier.report();
-            if is_whole || plan.writing.is_some() {
+            if has_read_everything || plan.writing.is_some() {
                 gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len()))
             } else {
                 // The missing records may be in the part that was not read.

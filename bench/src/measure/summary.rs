@@ -37,14 +37,14 @@ impl LatencySummary {
         Self {
             count: latencies.count(),
             mean: ms(latencies.mean()),
-            quantiles: QUANTILES.map(|(_, share)| ms(latencies.quantile(share))),
+            quantiles: QUANTILES.map(|(_, quantile)| ms(latencies.quantile(quantile))),
             max: ms(latencies.longest()),
         }
     }
 
     /// Returns the value for a quantile, which must be one of [`QUANTILES`].
-    pub fn at(&self, share: f64) -> f64 {
-        let index = QUANTILES.iter().position(|(_, known)| *known == share);
+    pub fn at(&self, quantile: f64) -> f64 {
+        let index = QUANTILES.iter().position(|(_, known)| *known == quantile);
         index.and_then(|index| self.quantiles.get(index)).copied().unwrap_or(f64::NAN)
     }
 }

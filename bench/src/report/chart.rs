@@ -36,12 +36,12 @@ impl Chart {
             names.iter().map(|(name, field)| ((*name).to_owned(), (*field).to_owned())).collect()
         };
         let times = |field: &str| {
-            let of = |(name, share): &(&str, f64)| {
-                (crate::screen::percent(*share), format!("{field}{name}"))
+            let of = |(name, quantile): &(&str, f64)| {
+                (crate::screen::percent(*quantile), format!("{field}{name}"))
             };
             let mut all: Vec<_> = QUANTILES
                 .iter()
-                .filter(|(_, share)| CHARTED_QUANTILES.contains(share))
+                .filter(|(_, quantile)| CHARTED_QUANTILES.contains(quantile))
                 .map(of)
                 .collect();
             all.push(("max".into(), format!("{field}Max")));

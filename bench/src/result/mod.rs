@@ -154,8 +154,8 @@ fn phase((name, total): &(String, Total)) -> Value {
     });
     let LatencySummary { mean, max, .. } = total.response();
     all["responseLatencyAvg"] = number(mean);
-    for (end, share) in QUANTILES {
-        all[format!("responseLatency{end}")] = number(total.response().at(share));
+    for (end, quantile) in QUANTILES {
+        all[format!("responseLatency{end}")] = number(total.response().at(quantile));
     }
     all["responseLatencyMax"] = number(max);
     all
@@ -196,16 +196,16 @@ fn times(kind: &Kind, outcome: &Outcome) -> Map<String, Value> {
         all.insert(format!("{name}{end}"), numbers(rows));
     };
     column("Avg", &|summary| summary.mean);
-    for (end, share) in QUANTILES {
-        column(end, &|summary| summary.at(share));
+    for (end, quantile) in QUANTILES {
+        column(end, &|summary| summary.at(quantile));
     }
     column("Max", &|summary| summary.max);
     let latencies = (kind.of_run)(outcome);
     let summary = LatencySummary::of(latencies);
     let title = aggregated(name);
     all.insert(format!("{title}Avg"), number(scaled(summary.mean)));
-    for (end, share) in QUANTILES {
-        all.insert(format!("{title}{end}"), number(scaled(summary.at(share))));
+    for (end, quantile) in QUANTILES {
+        all.insert(format!("{title}{end}"), number(scaled(summary.at(quantile))));
     }
     all.insert(format!("{title}Max"), number(scaled(summary.max)));
     all.insert(format!("{title}Quantiles"), quantiles(latencies, kind.per_ms));

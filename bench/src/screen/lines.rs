@@ -76,7 +76,7 @@ pub(crate) fn summary_lines(total: &Total) -> Vec<String> {
     let Stats { written, read, response, end_to_end, .. } = &total.stats;
     let quantiles = |latencies: &crate::latency::Latencies| {
         let [p50, p95, p99, p999] =
-            [0.5, 0.95, 0.99, 0.999].map(|share| ms(latencies.quantile(share)));
+            [0.5, 0.95, 0.99, 0.999].map(|quantile| ms(latencies.quantile(quantile)));
         format!("{p50:.2} ms 50th, {p95:.2} ms 95th, {p99:.2} ms 99th, {p999:.2} ms 99.9th.")
     };
     let mut lines = Vec::new();

@@ -91,7 +91,7 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
         let bytes = interval.per_second(volume.bytes);
         let _ = write!(out, "{name}  {rate:>9.0} records/s  {:>7.1} MB/s", bytes / MEGABYTE);
         if times.count() > 0 {
-            let [p50, p99] = [0.5, 0.99].map(|share| ms(times.quantile(share)));
+            let [p50, p99] = [0.5, 0.99].map(|quantile| ms(times.quantile(quantile)));
             let max = ms(times.longest());
             let _ = write!(out, "  p50 {p50:.2} ms  p99 {p99:.2} ms  max {max:.2} ms");
         }

@@ -87,7 +87,7 @@ fn print_times(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
     if shown.is_empty() {
         return Ok(());
     }
-    let percents = QUANTILES.map(|(_, share)| percent(share));
+    let percents = QUANTILES.map(|(_, quantile)| percent(quantile));
     let headings = ["ms", "MEAN"].into_iter().chain(percents.iter().map(String::as_str));
     let mut table = Columns::new(headings.chain(["MAX"]), true).right(&[1, 2, 3, 4, 5, 6, 7, 8, 9]);
     for (name, times) in shown {
@@ -119,8 +119,8 @@ fn print_phases(out: &mut (dyn Write + Send), phases: &[(String, Total)]) -> io:
 }
 
 /// Formats a quantile such as `0.999` as `99.9th`.
-pub(crate) fn percent(share: f64) -> String {
-    let text = format!("{:.2}", share * 100.0);
+pub(crate) fn percent(quantile: f64) -> String {
+    let text = format!("{:.2}", quantile * 100.0);
     format!("{}th", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn percentiles_have_no_more_digits_than_they_need() {
-        let all: Vec<String> = QUANTILES.iter().map(|(_, share)| percent(*share)).collect();
+        let all: Vec<String> = QUANTILES.iter().map(|(_, quantile)| percent(*quantile)).collect();
         assert_eq!(all, ["50th", "75th", "90th", "95th", "99th", "99.9th", "99.99th"]);
     }
 }

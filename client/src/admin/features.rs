@@ -102,7 +102,7 @@ impl Admin {
             let doing = || "update the features of the cluster".to_owned();
             Error::check(response.error_code, response.error_message.as_deref(), doing)?;
             response.results.iter().try_for_each(|one| {
-                let doing = || format!("move {}", one.feature.as_str());
+                let doing = || format!("update {}", one.feature.as_str());
                 Error::check(one.error_code, one.error_message.as_deref(), doing)
             })
         })

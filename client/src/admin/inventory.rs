@@ -107,7 +107,7 @@ impl BrokerInventory {
             _ if self.dirs.is_empty() => State::Down,
             _ if self.is_cordoned() => State::Cordoned,
             Some(0) => State::Full,
-            _ => State::Open,
+            _ => State::Available,
         };
         Broker { id, rack: self.rack.clone(), state, headroom }
     }

@@ -418,7 +418,7 @@ mod tests {
         fn append(&mut self) -> Delivery {
             let record = Record::new(self.queue.partition.topic.clone(), vec![b'x'; 100]);
             let appended = self.queue.append(self.now, TimestampMs(0), &record, None, &self.limits);
-            appended.delivery.expect("there is no watcher")
+            appended.delivery.expect("the record has no user data")
         }
 
         /// Takes all batches that can be sent now.
@@ -451,7 +451,7 @@ mod tests {
             self.queue.requeue(self.now, batch, refusal(code), is_state_lost, &self.limits);
         }
 
-        fn rest(&mut self) {
+        fn skip_backoff(&mut self) {
             self.now += Duration::from_secs(2);
         }
     }
@@ -523,12 +523,12 @@ mod tests {
         let c = next();
         fixture.requeue(a, ErrorCode::NotLeaderOrFollower, false);
         drop(fixture.append());
-        fixture.rest();
+        fixture.skip_backoff();
         assert!(fixture.take_all().is_empty(), "b and c are still in flight");
         assert!(fixture.queue.is_behind_another(&b));
         fixture.requeue(b, ErrorCode::OutOfOrderSequenceNumber, false);
         fixture.requeue(c, ErrorCode::OutOfOrderSequenceNumber, false);
-        fixture.rest();
+        fixture.skip_backoff();
         assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1), (0, 2), (0, 3), (0, 4)]);
     }
 
@@ -541,11 +541,11 @@ mod tests {
         let batch = fixture.take_all().pop().expect("taken");
         assert!(fixture.queue.has_broker_lost_state(&batch));
         fixture.requeue(batch, ErrorCode::NetworkException, false);
-        fixture.rest();
+        fixture.skip_backoff();
         let batch = fixture.take_all().pop().expect("taken");
         assert!(!fixture.queue.has_broker_lost_state(&batch));
         fixture.requeue(batch, ErrorCode::OutOfOrderSequenceNumber, false);
-        fixture.rest();
+        fixture.skip_backoff();
         assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1)]);
     }
 
@@ -561,7 +561,7 @@ mod tests {
         fixture.queue.fail_batch(&a, true);
         a.complete(Err(refusal(ErrorCode::MessageTooLarge)));
         fixture.requeue(b, ErrorCode::OutOfOrderSequenceNumber, false);
-        fixture.rest();
+        fixture.skip_backoff();
         assert_eq!(sequence_infos(&fixture.take_all()), [(0, 1)]);
     }
 
@@ -573,7 +573,7 @@ mod tests {
         drop(fixture.append());
         let batch = fixture.take_all().pop().expect("taken");
         fixture.requeue(batch, ErrorCode::NetworkException, false);
-        fixture.rest();
+        fixture.skip_backoff();
         let retry = fixture.take_all().pop().expect("taken");
         fixture.queue.fail_batch(&retry, true);
         drop(fixture.append());
@@ -591,7 +591,7 @@ mod tests {
         let b = taken.next().expect("taken");
         fixture.queue.fail_batch(&a, false);
         fixture.requeue(b, ErrorCode::NetworkException, false);
-        fixture.rest();
+        fixture.skip_backoff();
         assert!(fixture.take_all().is_empty());
         assert!(fixture.queue.wants_identity(fixture.identity));
         fixture.identity = Some(identity(1));
@@ -604,7 +604,7 @@ mod tests {
         drop(fixture.append());
         let batch = fixture.take_all().pop().expect("taken");
         fixture.requeue(batch, ErrorCode::UnknownProducerId, true);
-        fixture.rest();
+        fixture.skip_backoff();
         assert!(fixture.take_all().is_empty());
         assert!(fixture.queue.wants_identity(fixture.identity));
         fixture.identity = Some(identity(1));
@@ -654,7 +654,7 @@ mod tests {
                 let mut appended = 0u64;
                 let run = |fixture: &mut Fixture, step: u8, in_flight: &mut VecDeque<Batch>,
                                broker: &mut Vec<u64>, expected: &mut i32| {
-                    fixture.rest();
+                    fixture.skip_backoff();
                     in_flight.extend(fixture.take_all());
                     let Some(batch) = in_flight.pop_front() else { return };
                     let sequence = batch.sequence_info.expect("idempotent").sequence.0;

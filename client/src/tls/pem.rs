@@ -86,8 +86,8 @@ fn sections(text: &str) -> Result<Vec<Section<'_>>, Unreadable> {
     let mut found = Vec::new();
     let mut rest = text;
     while let Some((_, begun)) = rest.split_once("-----BEGIN ") {
-        let torn = || Unreadable::Damaged("first line".into());
-        let (label, begun) = begun.split_once("-----").ok_or_else(torn)?;
+        let bad_header = || Unreadable::Damaged("first line".into());
+        let (label, begun) = begun.split_once("-----").ok_or_else(bad_header)?;
         let damaged = || Unreadable::Damaged(label.to_lowercase());
         let (body, after) =
             begun.split_once(&format!("-----END {label}-----")).ok_or_else(damaged)?;
@@ -123,8 +123,8 @@ mod tests {
     #[test]
     fn damaged_sections_are_reported() {
         assert_eq!(certificates("hello"), Ok(Vec::new()));
-        let torn = Err(Unreadable::Damaged("certificate".into()));
-        assert_eq!(certificates("-----BEGIN CERTIFICATE-----\nAQID"), torn);
-        assert_eq!(certificates(&TWO.replace("AQID", "A?ID")), torn);
+        let expected = Err(Unreadable::Damaged("certificate".into()));
+        assert_eq!(certificates("-----BEGIN CERTIFICATE-----\nAQID"), expected);
+        assert_eq!(certificates(&TWO.replace("AQID", "A?ID")), expected);
     }
 }

@@ -11,7 +11,7 @@ use crate::wording::{counted, size};
 const BACKUP_DELAY_MAX_MS: i64 = 15 * 60_000;
 
 /// The remedy for a broker that finds no backup of its cluster.
-pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, and that a folder is mounted and shared. For a new bucket, \
+pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, and that a directory is mounted and shared. For a new bucket, \
                                       copy all objects of the old one; only if those are lost permanently, run `sapwood cluster backups init`";
 
 /// Returns the remedy for foreign backups. They are `unrelated` if this cluster was not restored
@@ -21,8 +21,8 @@ pub fn foreign_advice(unrelated: bool) -> &'static str {
         "they may be the only copy of that cluster's records. To get it back, run `sapwood server restore` on empty directories; if it \
          still runs, give each cluster its own remote.store.url. `sapwood cluster backups discard --dry-run` shows what only they have"
     } else {
-        "they are empty, or this cluster was restored from them. Run `sapwood cluster backups claim` once the other cluster is gone for \
-         good, or no longer uses this store"
+        "they are empty, or this cluster was restored from them. Run `sapwood cluster backups claim` once the other cluster is gone \
+         permanently, or no longer uses this store"
     }
 }
 
@@ -129,21 +129,21 @@ mod tests {
 
     #[test]
     fn each_problem_of_a_store_has_one_warning() {
-        let well = || StoreState { is_confirmed: true, lag_bytes: 9, ..StoreState::default() };
-        let shared = || Some(StoreState { foreign_backups: 2, ..well() });
+        let healthy = || StoreState { is_confirmed: true, lag_bytes: 9, ..StoreState::default() };
+        let shared = || Some(StoreState { foreign_backups: 2, ..healthy() });
         let rehearsal = StoreState { is_read_only: true, foreign_backups: 2, ..Default::default() };
         assert!(subjects([None, None]).is_empty());
-        assert_eq!(subjects([Some(well()), Some(rehearsal)]), ["object store of broker 2"]);
+        assert_eq!(subjects([Some(healthy()), Some(rehearsal)]), ["object store of broker 2"]);
         let absent = StoreState { is_absent: true, ..StoreState::default() };
         assert_eq!(subjects([None, Some(absent)]), ["object store of broker 2"]);
-        let damaged = || Some(StoreState { damaged_partitions: 1, ..well() });
+        let damaged = || Some(StoreState { damaged_partitions: 1, ..healthy() });
         assert_eq!(subjects([damaged(), damaged()]), ["damaged objects"]);
         assert_eq!(subjects([shared(), shared()]), ["foreign backups"]);
-        let late = StoreState { backup_age_ms: Some(BACKUP_DELAY_MAX_MS + 1), ..well() };
-        assert_eq!(subjects([Some(late), Some(well())]), ["backups"]);
-        let behind = StoreState { partitions_behind: 1, ..well() };
+        let late = StoreState { backup_age_ms: Some(BACKUP_DELAY_MAX_MS + 1), ..healthy() };
+        assert_eq!(subjects([Some(late), Some(healthy())]), ["backups"]);
+        let behind = StoreState { partitions_behind: 1, ..healthy() };
         for second in [None, Some(StoreState::default()), Some(behind)] {
-            assert_eq!(subjects([Some(well()), second]), ["object store of broker 2"]);
+            assert_eq!(subjects([Some(healthy()), second]), ["object store of broker 2"]);
         }
     }
 }

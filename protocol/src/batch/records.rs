@@ -226,7 +226,7 @@ impl Records {
         let all = self.data.get(self.read..).unwrap_or_default();
         let mut rest = all;
         let raw = RawRecord::take(&mut rest)?;
-        let record = self.own(&raw)?;
+        let record = self.to_record(&raw)?;
         self.read += all.len() - rest.len();
         if self.at + 1 == self.count && self.read != self.data.len() {
             return Err(RecordProblem::TrailingBytes);
@@ -235,7 +235,7 @@ impl Records {
     }
 
     /// Converts a record to one that shares the memory and has absolute values.
-    fn own(&self, raw: &RawRecord<'_>) -> Result<Record, RecordProblem> {
+    fn to_record(&self, raw: &RawRecord<'_>) -> Result<Record, RecordProblem> {
         let offset = self.base_offset.0.checked_add(i64::from(raw.offset_delta));
         let timestamp = self.base_timestamp.0.checked_add(raw.timestamp_delta);
         let share = |slice: &[u8]| self.data.slice_ref(slice);

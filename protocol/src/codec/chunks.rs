@@ -218,9 +218,9 @@ mod tests {
     #[test]
     fn equal_bytes_elsewhere_are_not_mistaken_for_the_shared_ones() {
         let large = Bytes::from(vec![7; 4096]);
-        let twin = vec![7; 4096];
+        let equal_copy = vec![7; 4096];
         let mut writer = ChunkWriter::new(vec![large]);
-        writer.put_slice(&twin);
+        writer.put_slice(&equal_copy);
         assert_eq!(writer.finish().expect("short").as_slice().len(), 1);
     }
 }

@@ -174,7 +174,7 @@ impl Planner {
 
     /// Returns the brokers that are expected to carry an equal share.
     pub(super) fn running(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().filter(|node| matches!(node.broker.state, State::Open | State::Full))
+        self.nodes.iter().filter(|node| matches!(node.broker.state, State::Available | State::Full))
     }
 
     /// Returns the range in which a broker's bytes count as balanced, unless there are no
@@ -311,7 +311,7 @@ impl Planner {
             };
             let may_lead = |position: &usize| {
                 let state = self.nodes[replicas[*position]].broker.state;
-                matches!(state, State::Open | State::Cordoned)
+                matches!(state, State::Available | State::Cordoned)
             };
             let Some(best) = (1..replicas.len()).filter(may_lead).min_by_key(|at| leads(*at))
             else {

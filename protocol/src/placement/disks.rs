@@ -51,7 +51,7 @@ impl Disk {
 }
 
 /// The planned load of a disk.
-struct Level {
+struct DiskLoad {
     /// The bytes above its share; negative if it has less.
     excess: i128,
     tolerance: i128,
@@ -59,9 +59,9 @@ struct Level {
     headroom: u64,
 }
 
-/// Plans the moves that level the disks, largest replica first.
+/// Plans the moves that balance the disks, largest replica first.
 pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
-    let mut levels = levels(disks);
+    let mut loads = loads(disks);
     let each = disks.iter().enumerate();
     let mut replicas: Vec<_> =
         each.flat_map(|(at, disk)| disk.replicas.iter().map(move |one| (one, at, at))).collect();
@@ -69,10 +69,10 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
     let mut pass = |may_overshoot| {
         let mut has_changed = false;
         for ((_, bytes), _, at) in &mut replicas {
-            let Some(to) = target(&levels, *at, *bytes, may_overshoot) else { continue };
-            levels[*at].excess -= i128::from(*bytes);
-            levels[to].excess += i128::from(*bytes);
-            levels[to].headroom -= bytes;
+            let Some(to) = target(&loads, *at, *bytes, may_overshoot) else { continue };
+            loads[*at].excess -= i128::from(*bytes);
+            loads[to].excess += i128::from(*bytes);
+            loads[to].headroom -= bytes;
             *at = to;
             has_changed = true;
         }
@@ -118,23 +118,23 @@ pub fn drain_disks(leaving: &[Disk], others: &[Disk]) -> Result<Vec<DiskMove>, T
     moves.collect()
 }
 
-fn levels(disks: &[Disk]) -> Vec<Level> {
+fn loads(disks: &[Disk]) -> Vec<DiskLoad> {
     let total: u64 = disks.iter().map(Disk::bytes).sum();
     let capacity: u128 = disks.iter().map(|disk| u128::from(disk.capacity)).sum();
-    let level = |disk: &Disk| {
+    let load = |disk: &Disk| {
         let share = (u128::from(total) * u128::from(disk.capacity) / capacity.max(1)) as u64;
         let excess = i128::from(disk.bytes()) - i128::from(share);
-        Level { excess, tolerance: tolerance(share).into(), headroom: disk.headroom }
+        DiskLoad { excess, tolerance: tolerance(share).into(), headroom: disk.headroom }
     };
-    disks.iter().map(level).collect()
+    disks.iter().map(load).collect()
 }
 
 /// Returns the disk to which a replica should move. With `may_overshoot`, the move may take a disk
 /// past its share.
-fn target(levels: &[Level], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
-    let with_headroom = levels.iter().enumerate().filter(|(_, level)| level.headroom >= bytes);
-    let (to, low) = with_headroom.min_by_key(|(_, level)| level.excess)?;
-    let high = &levels[from];
+fn target(loads: &[DiskLoad], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
+    let with_headroom = loads.iter().enumerate().filter(|(_, load)| load.headroom >= bytes);
+    let (to, low) = with_headroom.min_by_key(|(_, load)| load.excess)?;
+    let high = &loads[from];
     let bytes = i128::from(bytes);
     let is_needed = high.excess > high.tolerance || low.excess < -low.tolerance;
     // Moving a replica that is almost as large as the gap would only reverse the imbalance.

@@ -3,9 +3,10 @@
 //!
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition
 //! their rack already has (KIP-36). [`place`] assigns new partitions to equally ranked brokers
-//! round-robin. A [`Planner`] changes existing partitions: it uses only brokers in [`State::Open`],
-//! and prefers those with less load. [`balance_disks`] levels the log directories of one broker,
-//! and [`drain_disks`] empties some of them. All are pure functions of their input.
+//! round-robin. A [`Planner`] changes existing partitions: it uses only brokers in
+//! [`State::Available`], and prefers those with less load. [`balance_disks`] levels the log
+//! directories of one broker, and [`drain_disks`] empties some of them. All are pure functions of
+//! their input.
 
 mod balance;
 mod create;
@@ -28,9 +29,8 @@ pub use planner::{Load, Move, Partition, Planner};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     /// It is running and accepts records.
-    Open,
-    /// It is running, but an operator has closed all its log directories to new replicas
-    /// (KIP-1066).
+    Available,
+    /// It is running, but an operator has cordoned all its log directories (KIP-1066).
     Cordoned,
     /// It is running, but its disks are full or do not respond.
     Full,

@@ -223,12 +223,12 @@ impl Planner {
         best.ok_or_else(|| partition.before.id.clone())
     }
 
-    /// Returns whether a broker is open and has free space for a partition.
+    /// Returns whether a broker is available and has free space for a partition.
     pub(super) fn fits(&self, index: usize, node: usize) -> bool {
         let Node { broker, incoming, .. } = &self.nodes[node];
         let before = &self.partitions[index].before;
         let has_space = broker.headroom.is_none_or(|headroom| incoming + before.bytes <= headroom);
-        broker.state == State::Open && (has_space || before.replicas.contains(&broker.id))
+        broker.state == State::Available && (has_space || before.replicas.contains(&broker.id))
     }
 
     /// Moves one replica of a partition, and keeps its position in the list.

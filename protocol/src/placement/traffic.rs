@@ -165,7 +165,7 @@ impl Planner {
     ) -> impl Iterator<Item = RoleTransfer> {
         let source = &self.nodes[from];
         let destination = &self.nodes[to];
-        let may_lead = matches!(destination.broker.state, State::Open | State::Cordoned);
+        let may_lead = matches!(destination.broker.state, State::Available | State::Cordoned);
         self.partitions.iter().enumerate().filter_map(move |(index, partition)| {
             let Planned { before, topic, weight, replicas } = partition;
             let position = replicas.iter().position(|node| *node == from)?;

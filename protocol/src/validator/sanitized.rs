@@ -26,7 +26,7 @@ impl<'a> Sanitized<'a> {
         &mut self,
         left: usize,
         text: &[u8],
-        left_behind: usize,
+        left_after: usize,
         flexible: bool,
     ) -> Result<(), ValidationProblem> {
         self.copy_to(left);
@@ -39,15 +39,15 @@ impl<'a> Sanitized<'a> {
             self.out.extend_from_slice(&len.to_be_bytes());
         }
         self.out.extend_from_slice(text.as_bytes());
-        self.done = self.body.len() - left_behind;
+        self.done = self.body.len() - left_after;
         Ok(())
     }
 
     /// Begins a tagged field, whose length field lies between the positions `left` and
-    /// `left_behind`. Returns the output so far.
-    pub(super) fn begin_tagged(&mut self, left: usize, left_behind: usize) -> Vec<u8> {
+    /// `left_after`. Returns the output so far.
+    pub(super) fn begin_tagged(&mut self, left: usize, left_after: usize) -> Vec<u8> {
         self.copy_to(left);
-        self.done = self.body.len() - left_behind;
+        self.done = self.body.len() - left_after;
         std::mem::take(&mut self.out)
     }
 

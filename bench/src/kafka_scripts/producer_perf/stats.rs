@@ -91,7 +91,7 @@ impl Stats {
 
     pub(super) fn print_total(&self, output: &mut Output) {
         let seconds = self.since.elapsed().as_secs_f64();
-        let quantile = |share| self.latencies.quantile(share).as_millis();
+        let quantile = |quantile| self.latencies.quantile(quantile).as_millis();
         output.line(format!(
             "{}{} records sent, {:.6} records/sec ({:.2} MB/sec), {:.2} ms avg latency, {:.2} ms max latency, \
              {} ms 50th, {} ms 95th, {} ms 99th, {} ms 99.9th.",

@@ -66,7 +66,7 @@ pub(super) fn place(
 fn candidate(broker: &Broker, cordoned: &BTreeSet<NodeId>) -> placement::Broker {
     let state = match (broker.is_writable(), broker.may_lead()) {
         (true, _) if cordoned.contains(&broker.id) => State::Cordoned,
-        (true, _) => State::Open,
+        (true, _) => State::Available,
         (false, true) => State::Full,
         (false, false) => State::Down,
     };

@@ -151,7 +151,7 @@ fn place(old: &Image, to: &Destination) -> Partitions {
     let candidate = |(id, rack): (NodeId, Option<String>)| placement::Broker {
         id,
         rack: rack.map(Arc::from),
-        state: State::Open,
+        state: State::Available,
         headroom: None,
     };
     let brokers = Vec::from_iter(to.sorted_brokers().into_iter().map(candidate));

@@ -70,7 +70,7 @@ pub(crate) async fn reserve(admin: &Admin, id: NodeId) -> u64 {
 pub(crate) fn brokers(view: &ClusterView) -> Vec<Broker> {
     let brokers = view.brokers.values().map(|broker| {
         let rack = broker.rack.as_deref().map(Into::into);
-        Broker { id: broker.id, rack, state: State::Open, headroom: None }
+        Broker { id: broker.id, rack, state: State::Available, headroom: None }
     });
     brokers.collect()
 }

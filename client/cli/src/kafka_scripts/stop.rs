@@ -14,7 +14,7 @@ pub enum Stop {
     Version,
     /// The command line contains options that Kafka has removed: prints the command line to use
     /// instead.
-    Instead(String),
+    RemovedOption(String),
     /// The tool has already printed everything, and exits with this code.
     Exit(u8),
     /// An exception, which each tool prints in its own way.
@@ -35,8 +35,8 @@ impl Stop {
                 output.line(KAFKA_VERSION);
                 Ok(0)
             }
-            Self::Instead(answer) => {
-                output.error(answer);
+            Self::RemovedOption(message) => {
+                output.error(message);
                 Ok(1)
             }
             Self::Exit(code) => Ok(code),

@@ -13,12 +13,12 @@ use crate::traffic::Traffic;
 
 const MB: u64 = 1 << 20;
 
-/// Returns open brokers, numbered from 1. Each character names the rack of one broker, and `-`
+/// Returns available brokers, numbered from 1. Each character names the rack of one broker, and `-`
 /// stands for no rack.
 fn brokers(racks: &str) -> Vec<Broker> {
     let broker = |(id, rack): (i32, char)| {
         let rack = (rack != '-').then(|| rack.to_string().into());
-        Broker { id: NodeId(id), rack, state: State::Open, headroom: None }
+        Broker { id: NodeId(id), rack, state: State::Available, headroom: None }
     };
     (1..).zip(racks.chars()).map(broker).collect()
 }
@@ -158,7 +158,8 @@ fn twenty_thousand_partitions_are_balanced() {
 }
 
 fn any_broker() -> impl Strategy<Value = (char, State, Option<u64>)> {
-    let state = prop_oneof![8 => Just(State::Open), 1 => Just(State::Full), 1 => Just(State::Down)];
+    let state =
+        prop_oneof![8 => Just(State::Available), 1 => Just(State::Full), 1 => Just(State::Down)];
     (prop::char::range('a', 'c'), state, prop::option::weighted(0.2, 0..500 * MB))
 }
 
@@ -190,7 +191,7 @@ proptest! {
             for id in one.added() {
                 let bytes = incoming.entry(id).or_default();
                 *bytes += one.partition.bytes;
-                prop_assert!(broker(&id).state == State::Open && broker(&id).headroom.is_none_or(|headroom| *bytes <= headroom));
+                prop_assert!(broker(&id).state == State::Available && broker(&id).headroom.is_none_or(|headroom| *bytes <= headroom));
             }
             after.iter_mut().find(|old| old.id == one.partition.id).expect("it exists").replicas = one.replicas;
         }

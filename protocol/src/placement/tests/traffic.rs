@@ -94,7 +94,7 @@ broker.state = state;
         for one in planner.moves() {
             prop_assert_eq!(one.replicas.iter().collect::<BTreeSet<_>>().len(), factor);
             prop_assert!(racks(&one.replicas) >= racks(&one.partition.replicas));
-            prop_assert!(one.added().all(|id| broker(&id).state == State::Open));
+            prop_assert!(one.added().all(|id| broker(&id).state == State::Available));
         }
         let after = applied(&planner, before);
         prop_assert_eq!(balanced(brokers.clone(), after.clone()).moves(), []);

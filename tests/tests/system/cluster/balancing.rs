@@ -290,7 +290,11 @@ fn a_log_dir_is_drained_into_the_others() {
         "cluster drain 1 --log-dir /nowhere --yes",
         "has no log directory /nowhere",
     );
-    is_refused(&cluster, &format!("{drain} --log-dir {new} --yes"), "no other open log directory");
+    is_refused(
+        &cluster,
+        &format!("{drain} --log-dir {new} --yes"),
+        "no other uncordoned log directory",
+    );
     assert!(does(&cluster, &format!("{drain} --dry-run")).out.contains("move 16 replicas"));
     assert_eq!(column(&cluster, "cluster logdirs", "cordoned"), [false, false]);
 

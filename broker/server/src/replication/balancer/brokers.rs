@@ -226,6 +226,6 @@ async fn take_inventory(replication: &Replication, image: &Image) -> Option<Clus
 fn open_brokers(inventory: &ClusterInventory) -> BTreeMap<NodeId, u64> {
     let brokers =
         inventory.brokers.iter().map(|(id, broker_inventory)| broker_inventory.broker(*id));
-    let open = brokers.filter(|placed| placed.state == State::Open);
+    let open = brokers.filter(|placed| placed.state == State::Available);
     open.map(|placed| (placed.id, placed.headroom.unwrap_or(u64::MAX))).collect()
 }

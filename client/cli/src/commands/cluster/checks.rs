@@ -84,7 +84,7 @@ pub(crate) fn of_nodes(snapshot: &ClusterSnapshot) -> Vec<Check> {
         Ok(Some(_)) => Vec::new(),
         Ok(None) => vec![
             "no majority of the controllers responds: topics cannot change, no leader can be \
-             elected, and a partition takes records only while all its in-sync replicas run"
+             elected, and a partition accepts writes only while all its in-sync replicas run"
                 .to_owned(),
         ],
         Err(error) => vec![error.to_string()],
@@ -115,15 +115,15 @@ pub(crate) async fn of_partitions(
     let is_down = |id| snapshot.is_stale(id);
     // Only fetch the configurations of under-replicated topics. The others meet any
     // min.insync.replicas.
-    let mut suspects = Vec::new();
+    let mut under_replicated = Vec::new();
     for topic in snapshot.view.topics.values() {
         let mut all =
             topic.partitions.iter().map(|one| snapshot.reassignments.replicas(topic, one));
         if all.any(|one| one.is_under_replicated(is_down)) {
-            suspects.push(&topic.name);
+            under_replicated.push(&topic.name);
         }
     }
-    let configs = TopicConfigs::of(admin, suspects.into_iter()).await?;
+    let configs = TopicConfigs::of(admin, under_replicated.into_iter()).await?;
     let leaderless = partitions(snapshot, |_, one| one.is_offline(is_down));
     let behind = partitions(snapshot, |_, one| one.is_under_replicated(is_down));
     let rejecting = partitions(snapshot, |topic, one| {
@@ -206,7 +206,8 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
 /// needs it too, to hand over its partitions.
 pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
-        voter.node != id && (snapshot::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
+        voter.node != id
+            && (snapshot::has_fetched_recently(quorum, voter) || quorum.leader == Some(voter.node))
     });
     let left = left.count();
     let voters = quorum.voters.len();

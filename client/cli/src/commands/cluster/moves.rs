@@ -155,7 +155,7 @@ impl Drain {
         let is_draining =
             |path: &str| self.log_dirs.iter().any(|named| Path::new(named) == Path::new(path));
         plan.drain_disks(id, is_draining).map_err(|stuck| {
-            refused().because(format!("no other open log directory of the broker has space for {stuck}")).advise(format!(
+            refused().because(format!("no other uncordoned log directory of the broker has space for {stuck}")).advise(format!(
                 "add or uncordon a log directory, free disk space, or empty the whole broker with `sapwood cluster drain {id}`"
             ))
         })?;
@@ -194,7 +194,7 @@ async fn cordon_broker(
 ) -> Result<(), Failure> {
     match cordon::set(admin, id, ALL, is_up).await {
         Ok(()) => {
-            writeln!(out, "cordoned broker {id}; `sapwood cluster uncordon {id}` reopens it")?
+            writeln!(out, "cordoned broker {id}; `sapwood cluster uncordon {id}` undoes that")?
         }
         // Older Kafka brokers have no cordons, and the user may lack the permission to change
         // settings.
@@ -389,9 +389,9 @@ impl Forget {
             return Err(refused().because("it is running").advise("stop it first"));
         }
         let view = admin.cluster().refresh(TopicSelection::All).await?;
-        let keeps = replicas_on(&view, node);
-        if keeps > 0 {
-            let why = format!("it has replicas of {}", counted(keeps, "partition"));
+        let replica_count = replicas_on(&view, node);
+        if replica_count > 0 {
+            let why = format!("it has replicas of {}", counted(replica_count, "partition"));
             return Err(refused().because(why).advise(format!("sapwood cluster drain {node}")));
         }
         if self.confirm.dry_run {

@@ -152,7 +152,7 @@ impl ClusterSnapshot {
     fn has_majority(&self, quorum: &Quorum) -> bool {
         let unavailable = self.unavailable();
         let is_up = |voter: &&QuorumReplica| {
-            !unavailable.contains_key(&voter.node) || is_heard(quorum, voter)
+            !unavailable.contains_key(&voter.node) || has_fetched_recently(quorum, voter)
         };
         quorum.voters.iter().filter(is_up).count() > quorum.voters.len() / 2
     }
@@ -167,14 +167,14 @@ fn voters(quorum: &Quorum, brokers: &BTreeSet<NodeId>) -> Vec<Voter> {
         voters.push(Voter {
             id: voter.node,
             is_broker: brokers.contains(&voter.node),
-            is_silent: has_times && is_follower && !is_heard(quorum, voter),
+            is_silent: has_times && is_follower && !has_fetched_recently(quorum, voter),
         });
     }
     voters
 }
 
 /// Returns whether the leader of the quorum has recently heard from a voter.
-pub(super) fn is_heard(quorum: &Quorum, voter: &QuorumReplica) -> bool {
+pub(super) fn has_fetched_recently(quorum: &Quorum, voter: &QuorumReplica) -> bool {
     let newest = quorum.voters.iter().filter_map(|voter| voter.last_fetch).max();
     let silent_ms = voter.last_fetch.zip(newest).map(|(last, newest)| newest.get() - last.get());
     silent_ms.is_some_and(|silent_ms| silent_ms <= VOTER_SILENT_MS)

@@ -109,7 +109,7 @@ pub(crate) async fn sizes_on_leaders(
 }
 
 /// Like [`sizes_on_leaders`], including the records that only the object store has.
-pub(super) async fn sizes_with_history(
+pub(super) async fn sizes_with_remote(
     admin: &Admin,
     topics: &[&Topic],
 ) -> BTreeMap<TopicPartition, i64> {

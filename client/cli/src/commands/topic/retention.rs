@@ -212,7 +212,7 @@ async fn expired_ranges(
             )
             .await?;
     }
-    let sizes = facts::sizes_with_history(admin, &[topic]).await;
+    let sizes = facts::sizes_with_remote(admin, &[topic]).await;
     let mut ranges = Vec::new();
     for (of, bounds) in offset_bounds {
         let OffsetBounds { start: Some(from), end: Some(end) } = bounds else { continue };

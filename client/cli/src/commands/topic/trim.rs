@@ -143,7 +143,7 @@ pub(super) async fn loss(
     let names = BTreeSet::from_iter(ranges.keys().map(|of| &of.topic));
     let topics =
         Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
-    let sizes = facts::sizes_with_history(admin, &topics).await;
+    let sizes = facts::sizes_with_remote(admin, &topics).await;
     let offsets = |range: &TrimRange| range.to.get() - range.from.get();
     let share =
         |range: &TrimRange| offsets(range) as f64 / (range.end.get() - range.from.get()) as f64;

@@ -26,9 +26,9 @@ impl Call<'_> {
             let wanted = partitions.iter().map(|of| (of.clone(), offset)).collect();
             self.within_range(wanted).await
         } else if parsed.has(TO_EARLIEST) {
-            self.edge(partitions, OffsetAt::Start).await
+            self.reset_to(partitions, OffsetAt::Start).await
         } else if parsed.has(TO_LATEST) {
-            self.edge(partitions, OffsetAt::End).await
+            self.reset_to(partitions, OffsetAt::End).await
         } else if parsed.has(SHIFT_BY) {
             let by = parsed.number(SHIFT_BY)?.unwrap_or(0);
             self.within_range(shifted(partitions, &self.committed(group).await?, by)?).await
@@ -47,7 +47,7 @@ impl Call<'_> {
         }
     }
 
-    async fn edge(&self, partitions: &[TopicPartition], at: OffsetAt) -> Result<Plan, Stop> {
+    async fn reset_to(&self, partitions: &[TopicPartition], at: OffsetAt) -> Result<Plan, Stop> {
         let offsets = self.offsets_at(partitions, at).await?;
         Ok(offsets.into_iter().map(|(of, offset)| (of, offset.unwrap_or(Offset(0)))).collect())
     }
@@ -81,7 +81,7 @@ impl Call<'_> {
                 of.partition, of.topic
             ));
         }
-        let mut plan = self.edge(&late, OffsetAt::End).await?;
+        let mut plan = self.reset_to(&late, OffsetAt::End).await?;
         plan.extend(found.into_iter().filter_map(|(of, offset)| Some((of, offset?))));
         Ok(plan)
     }
@@ -111,7 +111,7 @@ impl Call<'_> {
     ) -> Result<Plan, Stop> {
         let without: Vec<TopicPartition> =
             partitions.iter().filter(|of| commit_of(committed, of).is_none()).cloned().collect();
-        let mut plan = self.edge(&without, OffsetAt::End).await?;
+        let mut plan = self.reset_to(&without, OffsetAt::End).await?;
         let known =
             partitions.iter().filter_map(|of| Some((of.clone(), commit_of(committed, of)?.offset)));
         plan.extend(known);

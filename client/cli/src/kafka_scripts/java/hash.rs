@@ -11,7 +11,7 @@ use std::hash::Hash;
 use protocol::ids::TopicPartition;
 
 /// The load factor, above which the size of the table is doubled.
-const FULL: (usize, usize) = (3, 4);
+const LOAD_FACTOR: (usize, usize) = (3, 4);
 /// The default size of a table.
 const DEFAULT_CAPACITY: usize = 16;
 
@@ -29,15 +29,15 @@ pub fn hash_order<T>(items: Vec<T>, hash: impl Fn(&T) -> u32) -> Vec<T> {
 /// Like [`hash_order`], for a map with this initial capacity.
 pub(crate) fn sized_order<T>(items: Vec<T>, capacity: usize, hash: impl Fn(&T) -> u32) -> Vec<T> {
     let mut table = capacity.max(1).next_power_of_two();
-    while items.len() > table * FULL.0 / FULL.1 {
+    while items.len() > table * LOAD_FACTOR.0 / LOAD_FACTOR.1 {
         table *= 2;
     }
-    let mut filed: Vec<(usize, T)> =
+    let mut bucketed: Vec<(usize, T)> =
         items.into_iter().map(|item| (bucket(hash(&item), table), item)).collect();
     // The sort must be stable, since resizing the table preserves the insertion order within
     // buckets.
-    filed.sort_by_key(|(bucket, _)| *bucket);
-    filed.into_iter().map(|(_, item)| item).collect()
+    bucketed.sort_by_key(|(bucket, _)| *bucket);
+    bucketed.into_iter().map(|(_, item)| item).collect()
 }
 
 fn bucket(hash: u32, table: usize) -> usize {

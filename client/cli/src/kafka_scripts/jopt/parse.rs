@@ -32,7 +32,7 @@ impl Parser {
     pub fn parse(&self, args: &[String]) -> Result<Parsed, Stop> {
         self.read(args).or_else(|_| {
             let tool = Tool { script: self.script(), knows: &|name| self.knows(name) };
-            Ok(self.read(&tool.modernize(args).map_err(Stop::Instead)?)?)
+            Ok(self.read(&tool.modernize(args).map_err(Stop::RemovedOption)?)?)
         })
     }
 

@@ -45,7 +45,7 @@ pub(super) async fn run(
         let at = broker.map_or("Optional.empty".into(), |id| format!("Optional[{id}]"));
         let what =
             format!("Failed to describe producers for {} partitions on broker {at}", some.len());
-        let found = found.map_err(|error| why(what, error))?;
+        let found = found.map_err(|error| failure_message(what, error))?;
         let found = sized_order(found, some.len(), |(of, _)| partition_hash(of));
         open.extend(open_transactions(found, idle_since));
     }
@@ -54,7 +54,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-fn why(what: String, error: Error) -> String {
+fn failure_message(what: String, error: Error) -> String {
     failed(what, JavaException::from(error).message())
 }
 
@@ -73,13 +73,17 @@ async fn partitions(
             reach(client, "listNodes", ONE, output).await?;
             let name = TopicName::new(&name).map_err(|error| failed(ONE, &error.to_string()))?;
             let view = client.admin.cluster().require(std::slice::from_ref(&name)).await;
-            let view = view.map_err(|error| why(ONE.into(), error))?;
+            let view = view.map_err(|error| failure_message(ONE.into(), error))?;
             view.topics.get(&name).cloned().into_iter().collect::<Vec<_>>()
         }
         None => {
             reach(client, "listTopics", ALL, output).await?;
             let view = client.admin.cluster().refresh(TopicSelection::All).await;
-            view.map_err(|error| why(ALL.into(), error))?.topics.values().cloned().collect()
+            view.map_err(|error| failure_message(ALL.into(), error))?
+                .topics
+                .values()
+                .cloned()
+                .collect()
         }
     };
     let partitions = view.iter().flat_map(|topic| {
@@ -125,9 +129,9 @@ async fn hanging(
     let producers: BTreeSet<ProducerId> = open.iter().map(|one| one.producer.id).collect();
     let what = format!("Failed to list transactions for {} producers", producers.len());
     let ids = client.admin.transactional_ids(producers).await;
-    let ids = ids.map_err(|error| why(what, error))?;
+    let ids = ids.map_err(|error| failure_message(what, error))?;
     let what = format!("Failed to describe {} transactions", ids.len());
-    client.admin.hanging(open, &ids).await.map_err(|error| why(what, error))
+    client.admin.hanging(open, &ids).await.map_err(|error| failure_message(what, error))
 }
 
 fn print(hanging: &[OpenTransaction], now: TimestampMs, output: &mut Output) {

@@ -57,7 +57,9 @@ impl<'a> Executor<'a> {
                     outcome.record(checked);
                 }
             }
-            Step::Limit(entity, edits) => admin.validate_quotas(entity, &limits(edits)).await?,
+            Step::AlterQuotas(entity, edits) => {
+                admin.validate_quotas(entity, &limits(edits)).await?
+            }
             Step::SetPassword { user, password, .. } => {
                 let read = read_password(password.as_ref());
                 let read =
@@ -110,7 +112,7 @@ impl<'a> Executor<'a> {
                 admin.alter_configs(resource, &changes(edits), false).await?;
             }
             Step::CreateTopics(topics) => all(admin.create_topics(topics, false).await?)?,
-            Step::Limit(entity, edits) => admin.alter_quotas(entity, &limits(edits)).await?,
+            Step::AlterQuotas(entity, edits) => admin.alter_quotas(entity, &limits(edits)).await?,
             Step::CreateAcls(acls) => {
                 admin.create_acls(acls).await?.into_iter().collect::<Result<(), _>>()?
             }
@@ -137,7 +139,7 @@ impl<'a> Executor<'a> {
     async fn grow(&self, topic: &TopicName, to: i32) -> Result<(), Error> {
         self.admin.create_partitions(topic, to).await?;
         let cluster = self.admin.cluster();
-        let look = || async {
+        let check = || async {
             let view = cluster.require(std::slice::from_ref(topic)).await?;
             let count = view.topics.get(topic).map_or(0, |topic| topic.partitions.len());
             if i32::try_from(count).is_ok_and(|count| count >= to) {
@@ -146,7 +148,7 @@ impl<'a> Executor<'a> {
             let doing = format!("find the new partitions of topic \"{topic}\"");
             Err(Error::refused(doing, ErrorCode::LeaderNotAvailable, None))
         };
-        cluster.retrying(look).await
+        cluster.retrying(check).await
     }
 
     async fn replicate(&self, topic: &TopicName, to: i16, dry_run: bool) -> Result<(), Failure> {
@@ -170,7 +172,7 @@ impl<'a> Executor<'a> {
             return Ok(());
         };
         let cluster = self.admin.cluster();
-        let look = || async {
+        let check = || async {
             let moving = match self.admin.reassignments().await {
                 Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
                     return Ok(());
@@ -181,8 +183,9 @@ impl<'a> Executor<'a> {
             let mut waiting = moving.iter().filter(|(id, to)| {
                 let applies =
                     !matches!(resource, Resource::Topic(name) if name != id.topic.as_str());
-                let is_short = view.partition(id).is_some_and(|now| now.in_sync.len() < required);
-                applies && is_short && to.adding.len() > to.removing.len()
+                let is_under_min_isr =
+                    view.partition(id).is_some_and(|now| now.in_sync.len() < required);
+                applies && is_under_min_isr && to.adding.len() > to.removing.len()
             });
             let Some((id, _)) = waiting.next() else { return Ok(()) };
             let doing = format!("set min.insync.replicas={required} on {resource} yet");
@@ -190,7 +193,7 @@ impl<'a> Executor<'a> {
             Err(Error::refused(doing, ErrorCode::NotEnoughReplicas, Some(&why)))
         };
         let advice = "run the command again later, or with a longer --timeout";
-        cluster.retrying(look).await.map_err(|error| Failure::from(error).advise(advice))
+        cluster.retrying(check).await.map_err(|error| Failure::from(error).advise(advice))
     }
 }
 

@@ -79,7 +79,7 @@ impl Planner<'_> {
         steps.extend(self.changes(
             wanted.quotas.as_ref(),
             current.quotas.as_ref(),
-            |entity, edits| Step::Limit(entity.clone(), edits),
+            |entity, edits| Step::AlterQuotas(entity.clone(), edits),
         ));
         steps.extend(batches(&created_acls, Step::CreateAcls));
         steps.extend(users.passwords);

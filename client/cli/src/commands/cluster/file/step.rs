@@ -27,7 +27,7 @@ pub(super) enum Step {
     },
     Configure(Resource, Vec<Edit>),
     CreateTopics(Vec<NewTopic>),
-    Limit(QuotaEntity, Vec<Edit>),
+    AlterQuotas(QuotaEntity, Vec<Edit>),
     CreateAcls(Vec<Acl>),
     SetPassword {
         user: String,
@@ -151,7 +151,7 @@ impl Step {
                 edits.iter().map(|edit| edit.row(kind, &name)).collect()
             }
             Self::CreateTopics(topics) => topics.iter().flat_map(new_topic).collect(),
-            Self::Limit(entity, edits) => {
+            Self::AlterQuotas(entity, edits) => {
                 let fields = entity_fields(entity).map(|(field, name)| format!("{field}={name}"));
                 let name = fields.collect::<Vec<_>>().join(",");
                 edits.iter().map(|edit| edit.row("quota", &name)).collect()

@@ -21,7 +21,7 @@ use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::terminal::{print_error, print_note};
 use reporter::Reporter;
-use settings::{Findings, Settings};
+use settings::{Comparison, Settings};
 use snapshot::Snapshot;
 use target::Target;
 use versions::Versions;
@@ -119,11 +119,11 @@ impl Importer<'_> {
         target.record_modes(&wanted, &mut present);
         reporter.begin_pass();
         let diverged = Versions::new(&wanted, &present, target, reporter).copy().await?;
-        let findings = Findings { wanted: &wanted, present: &present, diverged: &diverged };
-        settings.copy(Setting::Compatibility, findings, target, reporter).await?;
+        let comparison = Comparison { wanted: &wanted, present: &present, diverged: &diverged };
+        settings.copy(Setting::Compatibility, comparison, target, reporter).await?;
         target.restore_modes().await?;
         // Modes come last, because a read-only registry refuses all other changes.
-        settings.copy(Setting::Mode, findings, target, reporter).await?;
+        settings.copy(Setting::Mode, comparison, target, reporter).await?;
         reporter.end_pass();
         Ok(())
     }

@@ -19,7 +19,7 @@ pub(super) struct Settings {
 
 /// The state of both registries in one pass.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Findings<'a> {
+pub(super) struct Comparison<'a> {
     pub(super) wanted: &'a Snapshot,
     pub(super) present: &'a Snapshot,
     /// The subjects that the import leaves alone.
@@ -31,16 +31,16 @@ impl Settings {
     pub(super) async fn copy(
         &mut self,
         setting: Setting,
-        findings: Findings<'_>,
+        comparison: Comparison<'_>,
         target: &mut Target,
         reporter: &mut Reporter<'_>,
     ) -> Result<(), Failure> {
         // The global value comes last, because it may forbid the other changes.
-        for scope in self.changed_scopes(setting, findings).into_iter().rev() {
+        for scope in self.changed_scopes(setting, comparison).into_iter().rev() {
             let what = describe(setting, scope.as_deref());
             let key = (setting, scope);
-            let wanted = findings.wanted.settings.get(&key);
-            let present = findings.present.settings.get(&key);
+            let wanted = comparison.wanted.settings.get(&key);
+            let present = comparison.present.settings.get(&key);
             if !holds(present, wanted) {
                 let refusal = if present.is_none() || holds(present, self.agreed.get(&key)) {
                     target.set(setting, key.1.as_deref(), wanted).await?
@@ -62,13 +62,17 @@ impl Settings {
     }
 
     /// Returns the scopes whose value in the source is not the agreed one.
-    fn changed_scopes(&self, setting: Setting, findings: Findings<'_>) -> BTreeSet<Option<String>> {
-        let wanted = &findings.wanted.settings;
+    fn changed_scopes(
+        &self,
+        setting: Setting,
+        comparison: Comparison<'_>,
+    ) -> BTreeSet<Option<String>> {
+        let wanted = &comparison.wanted.settings;
         let keys = wanted.keys().chain(self.agreed.keys());
         keys.filter(|key| key.0 == setting && wanted.get(key) != self.agreed.get(key))
             .map(|(_, scope)| scope.clone())
             .filter(|scope| {
-                scope.as_ref().is_none_or(|subject| !findings.diverged.contains(subject))
+                scope.as_ref().is_none_or(|subject| !comparison.diverged.contains(subject))
             })
             .collect()
     }

@@ -40,7 +40,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &mut App) {
         lines.push(line(app, row, &slots, list.offset + index == list.cursor));
     }
     if list.rows.is_empty() {
-        lines.push(Line::styled(emptiness(app), DIM));
+        lines.push(Line::styled(empty_message(app), DIM));
     }
     let is_current =
         [Source::Clients, list.kind.source()].map(|source| app.facts.is_current(source, app.now));
@@ -146,7 +146,7 @@ fn arrow(list: &List) -> char {
     if list.is_descending { '▼' } else { '▲' }
 }
 
-fn emptiness(app: &App) -> String {
+fn empty_message(app: &App) -> String {
     let list = app.page.list();
     let noun = list.kind.title().to_lowercase();
     match list.total {
