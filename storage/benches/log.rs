@@ -65,7 +65,7 @@ fn expire(log: &mut Log) {
 fn appends(c: &mut Criterion) {
     let mut group = c.benchmark_group("append");
     for len in [100, 1_000, 16_000, 1_000_000] {
-        let root = tempfile::tempdir().expect("a folder");
+        let root = tempfile::tempdir().expect("a directory");
         let mut log = open(root.path(), false);
         let batch = batch(len);
         group.throughput(Throughput::Bytes(batch.size_in_bytes() as u64));
@@ -80,7 +80,7 @@ fn appends(c: &mut Criterion) {
 }
 
 fn flushes(c: &mut Criterion) {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     let mut log = open(root.path(), false);
     let batch = batch(1_000);
     c.bench_function("append 1 KB and flush", |b| {
@@ -92,7 +92,7 @@ fn flushes(c: &mut Criterion) {
 }
 
 fn reads(c: &mut Criterion) {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     let mut log = open(root.path(), false);
     let batch = batch(1_000);
     for _ in 0..100_000 {
@@ -116,7 +116,7 @@ fn reads(c: &mut Criterion) {
 
 fn openings(c: &mut Criterion) {
     const BYTES: u64 = 256 << 20;
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     let mut log = open(root.path(), false);
     let batch = batch(16_000);
     while log.size_bytes() < BYTES {

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_recent_adopted_log_of_a_majority_founds_the_cluster() {
+    fn the_most_recent_adopted_log_of_a_majority_creates_the_cluster() {
         use DiscoveryStep::{Create, Refuse, Wait};
         let longest = after_adoption([Some((4, 70)), Some((4, 70)), Some((4, 71))]);
         assert!(matches!(longest, [Wait(_), Wait(_), Create(_)]));
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn the_only_restored_controller_founds_the_cluster() {
+    fn the_only_restored_controller_creates_the_cluster() {
         let options = options([1, 2].map(named).into());
         let adopted = Adopted::restored(Image::default());
         let empty = introduction(1, false);

@@ -30,7 +30,7 @@ pub(super) fn brokers() -> impl Iterator<Item = (Pid, Process)> {
         let number: i32 = entry.file_name().to_str()?.parse().ok()?;
         let path = entry.path();
         let is_other = u32::try_from(number) != Ok(std::process::id());
-        let is_candidate = is_other && is_mine(&path) && runs(&path, ours.as_deref()?);
+        let is_candidate = is_other && is_of_current_user(&path) && runs(&path, ours.as_deref()?);
         let process = is_candidate.then(|| Process::of(&path))?.filter(Process::is_broker)?;
         Some((Pid::from_raw(number)?, process))
     };
@@ -39,7 +39,7 @@ pub(super) fn brokers() -> impl Iterator<Item = (Pid, Process)> {
     found.into_iter()
 }
 
-fn is_mine(process: &Path) -> bool {
+fn is_of_current_user(process: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     std::fs::metadata(process).is_ok_and(|info| info.uid() == getuid().as_raw())
 }

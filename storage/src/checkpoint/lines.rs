@@ -162,13 +162,16 @@ mod tests {
 
     #[test]
     fn errors_say_which_line_and_what_was_expected() {
-        let said = |text: &str| numbers(text).expect_err("malformed").to_string();
-        assert_eq!(said("0\n"), "line 2 is missing: expected the number of entries");
-        assert_eq!(said("99\n0\n"), "line 1 has version \"99\", but only version 0 is supported");
-        assert_eq!(said("0\n-1\n"), "line 2 reads \"-1\": expected the number of entries");
-        assert_eq!(said("0\n1\nx\n"), "line 3 reads \"x\": expected one number");
-        assert_eq!(said("0\n1\n7 8\n"), "line 3 reads \"7 8\": expected one number");
-        assert_eq!(said("0\n1\n7\n8\n"), "line 2 declares 1 entries, but the file has 2");
+        let message = |text: &str| numbers(text).expect_err("malformed").to_string();
+        assert_eq!(message("0\n"), "line 2 is missing: expected the number of entries");
+        assert_eq!(
+            message("99\n0\n"),
+            "line 1 has version \"99\", but only version 0 is supported"
+        );
+        assert_eq!(message("0\n-1\n"), "line 2 reads \"-1\": expected the number of entries");
+        assert_eq!(message("0\n1\nx\n"), "line 3 reads \"x\": expected one number");
+        assert_eq!(message("0\n1\n7 8\n"), "line 3 reads \"7 8\": expected one number");
+        assert_eq!(message("0\n1\n7\n8\n"), "line 2 declares 1 entries, but the file has 2");
         assert_eq!(parse::<i64>(&[0xff], "", |_| None), Err(Malformed::NotText));
     }
 }

@@ -159,7 +159,7 @@ mod tests {
             .expect("the disk has space");
         let refused =
             Checkpoint::RecoveryPoint.read(&disk.any(), dir).expect_err("an unknown version");
-        let said = "/data/recovery-point-offset-checkpoint: line 1 has version \"99\", but only version 0 is supported";
-        assert_eq!(refused.to_string(), said);
+        let message = "/data/recovery-point-offset-checkpoint: line 1 has version \"99\", but only version 0 is supported";
+        assert_eq!(refused.to_string(), message);
     }
 }

@@ -336,15 +336,18 @@ mod tests {
 
     #[test]
     fn errors_name_the_damage() {
-        let said = |text: &str| Identity::parse(text.as_bytes()).expect_err("damaged").to_string();
-        assert!(said("").contains("no version"));
-        assert!(said("version=1\ncluster.id=x\n").contains("no node.id"));
-        assert!(said("version=0\nbroker.id=7\n").contains("ZooKeeper"));
-        assert!(said("version=2\n").contains("newer software"));
-        assert!(said("version=1\ncluster.id=x\nnode.id=seven\n").contains("node.id is \"seven\""));
-        assert!(said("version=1\nnonsense\n").contains("line 2 reads \"nonsense\""));
+        let message =
+            |text: &str| Identity::parse(text.as_bytes()).expect_err("damaged").to_string();
+        assert!(message("").contains("no version"));
+        assert!(message("version=1\ncluster.id=x\n").contains("no node.id"));
+        assert!(message("version=0\nbroker.id=7\n").contains("ZooKeeper"));
+        assert!(message("version=2\n").contains("newer software"));
         assert!(
-            said("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ\n")
+            message("version=1\ncluster.id=x\nnode.id=seven\n").contains("node.id is \"seven\"")
+        );
+        assert!(message("version=1\nnonsense\n").contains("line 2 reads \"nonsense\""));
+        assert!(
+            message("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ\n")
                 .contains("directory.id")
         );
     }

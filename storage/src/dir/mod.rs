@@ -11,7 +11,7 @@
 //! sapwood-journal/                   the newest records of all logs     (crate::journal)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
-//! apache_logs-0/                     a partition                        (folder, crate::log)
+//! apache_logs-0/                     a partition                        (subdir, crate::log)
 //! apache_logs-0.<32 digits>-delete/  a partition that is being deleted
 //! apache_logs-0.<32 digits>-stray/   a partition that no topic claims
 //! apache_logs-0.<id>_…-trash/        a partition that can be undeleted  (trash)
@@ -268,8 +268,8 @@ impl LogDir {
     /// Lists the partition directories in the dir, ordered by name. Other directories are skipped.
     pub fn subdirs(&self) -> io::Result<Vec<Subdir>> {
         let entries = self.disk.list(&self.path)?;
-        let folders = entries.iter().filter(|entry| entry.is_dir);
-        Ok(folders.filter_map(|entry| Subdir::parse(&entry.name)).collect())
+        let subdirs = entries.iter().filter(|entry| entry.is_dir);
+        Ok(subdirs.filter_map(|entry| Subdir::parse(&entry.name)).collect())
     }
 
     /// Returns the path of a partition's log. It need not exist.
@@ -308,9 +308,9 @@ impl LogDir {
     ///
     /// # Panics
     /// If the directory is a partition that was not retired.
-    pub fn remove(&self, folder: &Subdir) -> io::Result<()> {
-        assert!(!matches!(folder, Subdir::Partition(_)), "{} is in use", folder.name());
-        remove_tree(&self.disk, &self.path.join(folder.name()))?;
+    pub fn remove(&self, subdir: &Subdir) -> io::Result<()> {
+        assert!(!matches!(subdir, Subdir::Partition(_)), "{} is in use", subdir.name());
+        remove_tree(&self.disk, &self.path.join(subdir.name()))?;
         self.disk.sync_dir(&self.path)
     }
 

@@ -35,9 +35,9 @@ impl Move {
     }
 
     /// Returns the move whose copy is in this directory, if there is one.
-    pub fn of(folder: &Subdir) -> Option<Self> {
-        let (partition, id) = folder.as_future()?;
-        Some(Self { partition, id, future: folder.clone() })
+    pub fn of(subdir: &Subdir) -> Option<Self> {
+        let (partition, id) = subdir.as_future()?;
+        Some(Self { partition, id, future: subdir.clone() })
     }
 
     /// Returns the partition that is moving.
@@ -87,31 +87,31 @@ impl Move {
 /// Finishes the moves that were committed before a crash, and returns the directories in each log
 /// dir. This must be called before any deleted directory is removed.
 pub fn recover_moves(dirs: &[&LogDir]) -> io::Result<Vec<Vec<Subdir>>> {
-    let mut folders = Vec::with_capacity(dirs.len());
+    let mut subdirs = Vec::with_capacity(dirs.len());
     for dir in dirs {
-        folders.push(dir.subdirs()?);
+        subdirs.push(dir.subdirs()?);
     }
     // Each committed move has left a deleted original.
-    let has_deleted = folders.iter().flatten().any(|folder| matches!(folder, Subdir::Deleting(_)));
+    let has_deleted = subdirs.iter().flatten().any(|subdir| matches!(subdir, Subdir::Deleting(_)));
     if !has_deleted {
-        return Ok(folders);
+        return Ok(subdirs);
     }
     // The last process may have been killed between a rename and its sync.
     for dir in dirs {
         dir.disk().sync_dir(dir.path())?;
     }
     for (target, dir) in dirs.iter().enumerate() {
-        for index in 0..folders[target].len() {
-            let Some(moving) = Move::of(&folders[target][index]) else { continue };
-            let exists = |folder: &Subdir| folders.iter().any(|listed| listed.contains(folder));
+        for index in 0..subdirs[target].len() {
+            let Some(moving) = Move::of(&subdirs[target][index]) else { continue };
+            let exists = |subdir: &Subdir| subdirs.iter().any(|listed| listed.contains(subdir));
             let is_committed = exists(&Subdir::deleting(&moving.partition, moving.id));
             // The copy must never become a second log of its partition.
             let partition = Subdir::Partition(moving.partition.clone());
             if is_committed && !exists(&partition) {
                 moving.finish(dir)?;
-                folders[target][index] = partition;
+                subdirs[target][index] = partition;
             }
         }
     }
-    Ok(folders)
+    Ok(subdirs)
 }

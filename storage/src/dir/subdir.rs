@@ -121,19 +121,19 @@ mod tests {
     }
 
     #[test]
-    fn folder_names_are_recognised_and_round_trip() {
+    fn subdir_names_are_recognised_and_round_trip() {
         let topic = "apache-logs.x";
         assert_eq!(
             Subdir::parse("apache-logs.x-12"),
             Some(Subdir::Partition(partition("apache-logs.x-12")))
         );
         assert_eq!(partition("apache-logs.x-12").topic.as_str(), topic);
-        for folder in [
+        for subdir in [
             Subdir::Partition(partition("__consumer_offsets-49")),
             Subdir::deleting(&partition("a-0"), Uuid::from_u128(7)),
             Subdir::stray(&partition("a-0"), Uuid::from_u128(7)),
         ] {
-            assert_eq!(Subdir::parse(&folder.name()), Some(folder));
+            assert_eq!(Subdir::parse(&subdir.name()), Some(subdir));
         }
         assert_eq!(
             Subdir::deleting(&partition("a-0"), Uuid::from_u128(7)).name(),
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn other_folders_are_ignored() {
+    fn other_directories_are_ignored() {
         for name in [
             "lost+found",
             "a",
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_may_be_named_like_a_retired_folder() {
+    fn a_topic_may_be_named_like_a_retired_subdir() {
         assert_eq!(
             Subdir::parse("a-0.x-delete-3"),
             Some(Subdir::Partition(partition("a-0.x-delete-3")))

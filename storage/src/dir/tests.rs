@@ -70,8 +70,8 @@ fn a_first_start_that_crashes_anywhere_can_be_repeated() {
 #[test]
 fn a_dir_in_use_is_refused() {
     // This test uses real files, because the operating system provides the lock.
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("data");
+    let scratch = tempfile::tempdir().expect("a directory");
+    let path = scratch.path().join("data");
     let held = LogDir::open(&AnyDisk::OS, &path, &owner(1)).expect("the first");
     let refused = LogDir::open(&AnyDisk::OS, &path, &owner(1)).expect_err("the second");
     assert!(matches!(refused, OpenError::Locked { .. }), "{refused}");
@@ -83,23 +83,23 @@ fn a_dir_in_use_is_refused() {
 /// Java uses record locks, which `flock` does not see.
 #[test]
 fn locks_of_java_programs_and_of_sapwood_exclude_each_other() {
-    let folder = tempfile::tempdir().expect("a folder");
-    drop(LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect("formats"));
-    let java = std::fs::File::options().write(true).open(folder.path().join(LOCK_FILE_NAME));
+    let scratch = tempfile::tempdir().expect("a directory");
+    drop(LogDir::open(&AnyDisk::OS, scratch.path(), &owner(1)).expect("formats"));
+    let java = std::fs::File::options().write(true).open(scratch.path().join(LOCK_FILE_NAME));
     let java = java.expect("the lock's file");
     let take = || fcntl_lock(&java, FlockOperation::NonBlockingLockExclusive);
     take().expect("it is not locked");
-    let refused = LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect_err("it is in use");
+    let refused = LogDir::open(&AnyDisk::OS, scratch.path(), &owner(1)).expect_err("it is in use");
     assert!(matches!(refused, OpenError::Locked { .. }), "{refused}");
     fcntl_lock(&java, FlockOperation::Unlock).expect("it is held");
-    let _held = LogDir::open(&AnyDisk::OS, folder.path(), &owner(1)).expect("free again");
+    let _held = LogDir::open(&AnyDisk::OS, scratch.path(), &owner(1)).expect("free again");
     take().expect_err("the broker has it");
 }
 
 /// Returns every file and directory below `dir`, with its content and modification time.
 fn tree(dir: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
     let mut found = BTreeMap::new();
-    for entry in std::fs::read_dir(dir).expect("the folder").flatten() {
+    for entry in std::fs::read_dir(dir).expect("the directory").flatten() {
         let path = entry.path();
         let info = entry.metadata().expect("it exists");
         let content = if info.is_dir() { Vec::new() } else { std::fs::read(&path).expect("reads") };
@@ -166,7 +166,7 @@ fn a_dir_with_logs_but_without_identity_is_never_formatted() {
         matches!(&refused, OpenError::NotEmpty { found, .. } if found == "apache_logs-0"),
         "{refused}"
     );
-    let left = disk.list(Path::new(DIR)).expect("the folder");
+    let left = disk.list(Path::new(DIR)).expect("the directory");
     assert_eq!(left.len(), 1, "no lock file is created: {left:?}");
     disk.remove_dir(&Path::new(DIR).join("apache_logs-0")).expect("empty");
     disk.create_dir(&Path::new(DIR).join("lost+found")).expect("the disk has space");
@@ -214,8 +214,8 @@ fn only_closing_a_healthy_dir_marks_it_clean() {
     assert!(!third.last_shutdown().is_clean(), "the second one never closed");
     assert!(third.health().fail("sync a log", &io::Error::other("EIO")));
     assert!(!third.health().fail("sync another", &io::Error::other("EIO")), "reported once");
-    let said = third.health().check().expect_err("failed").to_string();
-    assert_eq!(said, "could not sync a log: EIO");
+    let message = third.health().check().expect_err("failed").to_string();
+    assert_eq!(message, "could not sync a log: EIO");
     third.close(15).expect("it does nothing");
     drop(third);
     assert!(!open(&disk, &owner(1)).expect("its own").last_shutdown().is_clean());

@@ -39,7 +39,7 @@ use protocol::ids::TimestampMs;
 
 pub use any::{AnyDisk, AnyFile, AnyMap};
 pub use calls::DiskCalls;
-pub use mem::{Fault, FolderCopy, MemDisk, MemFile, MemMap, Saved, Work};
+pub use mem::{DirCopy, Fault, MemDisk, MemFile, MemMap, Saved, Work};
 pub use os::{OsDisk, OsFile};
 
 pub use crate::map::Map;

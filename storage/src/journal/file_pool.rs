@@ -75,9 +75,9 @@ impl FilePool {
         let disk = dir.disk();
         let path = dir.path().join(DIR_NAME);
         let number = self.files();
-        let affordable_bytes = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR;
-        let affordable_files = affordable_bytes / self.limits.file_bytes as u64;
-        let capacity = affordable_files.clamp(number.into(), self.limits.files_max.into()) as u32;
+        let allowed_bytes = disk.free_bytes(dir.path())? / FREE_SPACE_FACTOR;
+        let allowed_files = allowed_bytes / self.limits.file_bytes as u64;
+        let capacity = allowed_files.clamp(number.into(), self.limits.files_max.into()) as u32;
         self.capacity.store(capacity, Ordering::Relaxed);
         // A single file could never be reused.
         if capacity <= number.max(1) {

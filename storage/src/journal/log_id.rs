@@ -40,20 +40,22 @@ impl LogId {
         format!("{:016x}{SUFFIX}", self.0)
     }
 
-    pub(crate) fn path(self, folder: &Path) -> PathBuf {
-        folder.join(self.file_name())
+    pub(crate) fn path(self, partition_dir: &Path) -> PathBuf {
+        partition_dir.join(self.file_name())
     }
 
     /// Creates the file. The caller must sync the directory.
-    pub(crate) fn create(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
-        disk.open(&self.path(folder), OpenMode::Create).map(drop)
+    pub(crate) fn create(self, disk: &AnyDisk, partition_dir: &Path) -> io::Result<()> {
+        disk.open(&self.path(partition_dir), OpenMode::Create).map(drop)
     }
 
     /// Makes a replay ignore the entries with this id: renames its file to the next id, or removes
     /// it if the disk is too full for that. The caller must sync the directory.
-    pub(crate) fn revoke(self, disk: &AnyDisk, folder: &Path) -> io::Result<()> {
-        match if_exists(disk.rename(&self.path(folder), &self.next().path(folder))) {
-            Err(error) if is_resource_exhausted(&error) => disk.remove_file(&self.path(folder)),
+    pub(crate) fn revoke(self, disk: &AnyDisk, partition_dir: &Path) -> io::Result<()> {
+        match if_exists(disk.rename(&self.path(partition_dir), &self.next().path(partition_dir))) {
+            Err(error) if is_resource_exhausted(&error) => {
+                disk.remove_file(&self.path(partition_dir))
+            }
             renamed => renamed.map(drop),
         }
     }

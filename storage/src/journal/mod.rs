@@ -184,17 +184,17 @@ impl<T: Clone> Journal<T> {
 
     /// Returns whether the journal of the last process has entries for the log in this directory.
     /// This blocks.
-    pub fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
+    pub fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> bool {
         let replay = lock(&self.replay).clone();
-        replay.is_some_and(|replay| replay.has_entries_for(disk, folder))
+        replay.is_some_and(|replay| replay.has_entries_for(disk, partition_dir))
     }
 
     /// Applies the journal of the last process, if there is one, to the log in this directory.
-    pub(crate) fn replay(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
+    pub(crate) fn replay(&self, files: &OpenFiles, partition_dir: &Path) -> io::Result<Replayed> {
         // The lock is released first, so that logs can be replayed in parallel.
         let replay = lock(&self.replay).clone();
         match replay {
-            Some(replay) => replay.apply(files, folder),
+            Some(replay) => replay.apply(files, partition_dir),
             None => Ok(Replayed::default()),
         }
     }

@@ -106,9 +106,9 @@ impl Replay {
         Ok(replay)
     }
 
-    /// Returns whether any entry belongs to the partition in `folder`.
-    pub(super) fn has_entries_for(&self, disk: &AnyDisk, folder: &Path) -> bool {
-        for file in disk.list(folder).unwrap_or_default() {
+    /// Returns whether any entry belongs to the partition in `partition_dir`.
+    pub(super) fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> bool {
+        for file in disk.list(partition_dir).unwrap_or_default() {
             if LogId::parse(&file.name).is_some_and(|id| self.logs.contains_key(&id)) {
                 return true;
             }
@@ -119,11 +119,11 @@ impl Replay {
     /// Restores the segments in a partition's directory, and revokes the log's id if it has
     /// entries, because recovery may rewrite them. The revocation becomes durable when recovery
     /// syncs the directory.
-    pub(super) fn apply(&self, files: &OpenFiles, folder: &Path) -> io::Result<Replayed> {
+    pub(super) fn apply(&self, files: &OpenFiles, partition_dir: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let mut base_offsets = BTreeSet::new();
         let mut ids = Vec::new();
-        for file in if_exists(disk.list(folder))?.unwrap_or_default() {
+        for file in if_exists(disk.list(partition_dir))?.unwrap_or_default() {
             if let Some(name) = FileName::parse(&file.name)
                 && name.kind == FileKind::Log
                 && name.state == FileState::Live
@@ -138,8 +138,8 @@ impl Replay {
         // The lost blocks of a damaged journal may have had entries of any log that has an id.
         let is_incomplete = self.damage.is_some() && !ids.is_empty();
         let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
-        if ids.is_empty() && self.may_have_unclaimed_entries(disk, folder) {
-            tracing::error!(folder = %folder.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
+        if ids.is_empty() && self.may_have_unclaimed_entries(disk, partition_dir) {
+            tracing::error!(directory = %partition_dir.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
             replayed.is_incomplete = true;
         }
         for id in &ids {
@@ -147,38 +147,38 @@ impl Replay {
             // The file of such an id is left over from an earlier copy of the directory. Its
             // entries would bring back records that were truncated, or those of another topic.
             let is_superseded = ids.iter().any(|other| other.succeeds(*id));
-            if is_superseded || has_other_topic(disk, folder, entries[0].extent.topic) {
-                disk.remove_file(&id.path(folder))?;
+            if is_superseded || has_other_topic(disk, partition_dir, entries[0].extent.topic) {
+                disk.remove_file(&id.path(partition_dir))?;
                 continue;
             }
-            if self.restore(files, folder, &base_offsets, entries)? {
+            if self.restore(files, partition_dir, &base_offsets, entries)? {
                 for entry in entries {
                     replayed.durable = replayed.durable.max(entry.extent.end);
                 }
             } else {
-                tracing::warn!(folder = %folder.display(), "the journal does not fit a segment, and is not applied to it");
+                tracing::warn!(directory = %partition_dir.display(), "the journal does not fit a segment, and is not applied to it");
                 replayed.is_incomplete = true;
             }
             // The restored bytes are synced, so the entries are not needed after another crash.
             // A later replay then cannot tell that they did not fit.
-            id.revoke(disk, folder)?;
+            id.revoke(disk, partition_dir)?;
         }
         Ok(replayed)
     }
 
-    /// Returns whether entries that no directory claims may belong to the log in `folder`. An entry
-    /// names its topic, but not its partition.
-    fn may_have_unclaimed_entries(&self, disk: &AnyDisk, folder: &Path) -> bool {
+    /// Returns whether entries that no directory claims may belong to the log in `partition_dir`.
+    /// An entry names its topic, but not its partition.
+    fn may_have_unclaimed_entries(&self, disk: &AnyDisk, partition_dir: &Path) -> bool {
         // A new log has no topic id yet, and an unreadable one is reported when the log is opened.
-        let Ok(Some(topic)) = partition_metadata::read(disk, folder) else { return false };
+        let Ok(Some(topic)) = partition_metadata::read(disk, partition_dir) else { return false };
         self.unclaimed_topics.get_or_init(|| self.find_unclaimed_topics(disk)).contains(&topic)
     }
 
     fn find_unclaimed_topics(&self, disk: &AnyDisk) -> BTreeSet<TopicId> {
         let log_dir = self.path.parent().expect("a journal is inside its log dir");
         let mut claimed = BTreeSet::new();
-        for folder in disk.list(log_dir).unwrap_or_default().iter().filter(|entry| entry.is_dir) {
-            for file in disk.list(&log_dir.join(&folder.name)).unwrap_or_default() {
+        for subdir in disk.list(log_dir).unwrap_or_default().iter().filter(|entry| entry.is_dir) {
+            for file in disk.list(&log_dir.join(&subdir.name)).unwrap_or_default() {
                 claimed.extend(LogId::parse(&file.name));
             }
         }
@@ -198,7 +198,7 @@ impl Replay {
     fn restore(
         &self,
         files: &OpenFiles,
-        folder: &Path,
+        partition_dir: &Path,
         base_offsets: &BTreeSet<Offset>,
         entries: &[Entry],
     ) -> io::Result<bool> {
@@ -211,7 +211,8 @@ impl Replay {
             }
             let next_base = base_offsets.range(base..).nth(1).copied();
             let allows_holes = self.damage.is_some();
-            let mut target = ReplayTarget::open(files, folder, base, next_base, allows_holes)?;
+            let mut target =
+                ReplayTarget::open(files, partition_dir, base, next_base, allows_holes)?;
             let fits = self.restore_segment(files.disk(), &mut target, of_segment)?;
             // Even a part must be durable, because the caller revokes all entries of the log.
             target.sync()?;
@@ -308,7 +309,7 @@ fn are_adjacent(first: &Entry, second: &Entry) -> bool {
 
 /// Returns whether a partition's directory belongs to another topic. An unreadable topic id is
 /// reported when the log is opened.
-fn has_other_topic(disk: &AnyDisk, folder: &Path, topic: TopicId) -> bool {
-    let found = partition_metadata::read(disk, folder).ok().flatten();
+fn has_other_topic(disk: &AnyDisk, partition_dir: &Path, topic: TopicId) -> bool {
+    let found = partition_metadata::read(disk, partition_dir).ok().flatten();
     topic != TopicId::ZERO && found.is_some_and(|found| found != topic)
 }

@@ -35,12 +35,12 @@ impl ReplayTarget {
     /// Opens the segment with this base offset, which must exist.
     pub(super) fn open(
         files: &OpenFiles,
-        folder: &Path,
+        partition_dir: &Path,
         base: Offset,
         next_base: Option<Offset>,
         allows_holes: bool,
     ) -> io::Result<Self> {
-        let segment = Segment::new(files, &folder.into(), base, 0, 0);
+        let segment = Segment::new(files, &partition_dir.into(), base, 0, 0);
         let file = segment.log().file()?;
         Ok(Self { segment, file, next_base, allows_holes, restored_end: None })
     }

@@ -260,9 +260,9 @@ fn idle_producers_expire_unless_their_transaction_is_open() {
 #[test]
 fn above_the_limit_the_oldest_tenth_of_producers_expires() {
     let limits = Limits { expiration_ms: i64::MAX, producers_max: 100 };
-    let mut crowd: Vec<_> = (1..=100).map(|n| data(n, 0, 0, 1, n)).collect();
-    crowd.insert(0, transactional(0, 0, 0, 1, 0));
-    let mut producers = after(&crowd);
+    let mut many: Vec<_> = (1..=100).map(|n| data(n, 0, 0, 1, n)).collect();
+    many.insert(0, transactional(0, 0, 0, 1, 0));
+    let mut producers = after(&many);
     assert_eq!(producers.forget(NOW, &limits), 11);
     assert_eq!(producers.len(), 90);
     assert!(producers.get(ProducerId(0)).is_some(), "its transaction is open");
@@ -376,8 +376,9 @@ impl Model {
     /// Returns the data batches of the producer's current epoch, oldest first.
     fn sent(&self, id: i64) -> Vec<ProducedBatch> {
         let epoch = self.epoch(id);
-        let mine = self.log.iter().filter(|b| b.producer_id.get() == id);
-        mine.filter(|b| b.producer_epoch.get() == epoch && matches!(b.kind, Kind::Data { .. }))
+        let of_producer = self.log.iter().filter(|b| b.producer_id.get() == id);
+        of_producer
+            .filter(|b| b.producer_epoch.get() == epoch && matches!(b.kind, Kind::Data { .. }))
             .copied()
             .collect()
     }
@@ -524,7 +525,7 @@ proptest! {
         let crc = protocol::crc32c::crc32c(&guarded);
         let sealed = [&[0, 1], crc.to_be_bytes().as_slice(), &guarded].concat();
         let loaded = Snapshot::load(Offset(1 << 40), &sealed, NOW);
-        let looked_at = matches!(loaded, Ok(_) | Err(CorruptSnapshot::Row { .. } | CorruptSnapshot::SharedOffset(_)));
-        prop_assert!(looked_at, "{:?}", loaded);
+        let were_rows_checked = matches!(loaded, Ok(_) | Err(CorruptSnapshot::Row { .. } | CorruptSnapshot::SharedOffset(_)));
+        prop_assert!(were_rows_checked, "{:?}", loaded);
     }
 }

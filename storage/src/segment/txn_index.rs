@@ -310,11 +310,11 @@ mod tests {
                     let at = usize::try_from(offset / segment).expect("small");
                     segments.get_mut(at).expect("enough").push(entry);
                 }
-                let mine = open.get_mut(usize::try_from(*id).expect("small")).expect("four");
+                let of_producer = open.get_mut(usize::try_from(*id).expect("small")).expect("four");
                 match end {
-                    None => mine.push(offset),
-                    Some(true) => aborted.append(mine),
-                    Some(false) => mine.clear(),
+                    None => of_producer.push(offset),
+                    Some(true) => aborted.append(of_producer),
+                    Some(false) => of_producer.clear(),
                 }
             }
             // A fetch never goes beyond the last stable offset, so every transaction in it is

@@ -44,7 +44,7 @@ struct Expected {
     flushed: i64,
     epoch: i32,
     /// The target of a truncation that is in progress.
-    cutting: Option<i64>,
+    truncating_to: Option<i64>,
     /// The new start offset, while all records are being removed.
     starting_over: Option<i64>,
     /// Every recovery point that a checkpoint may have had.
@@ -168,10 +168,10 @@ impl Run {
         let end = log.end_offset().get();
         // A leader never loses acknowledged records, but a follower may have more than its leader.
         let to = start + self.rng.below((end - start + 1) as u64) as i64;
-        self.expected.cutting = Some(to);
+        self.expected.truncating_to = Some(to);
         let end = log.truncate_to(Offset(to), |end| self.expected.lower_points(end));
         let end = end.map_err(drop)?.get();
-        self.expected.cutting = None;
+        self.expected.truncating_to = None;
         self.expected.batches.retain(|batch| batch.next <= end);
         self.expected.flushed = self.expected.flushed.min(end);
         self.expected.epoch += 1;
@@ -229,7 +229,7 @@ impl Run {
             }
             expected.flushed = log.end_offset().get().min(expected.flushed);
         }
-        let least = expected.flushed.min(expected.cutting.take().map_or(i64::MAX, |to| {
+        let least = expected.flushed.min(expected.truncating_to.take().map_or(i64::MAX, |to| {
             let cut = expected.batches.iter().find(|batch| batch.next > to);
             cut.map_or(to, |batch| batch.base.min(to))
         }));
@@ -271,7 +271,7 @@ fn check_producers(log: &Log, found: &[RecordBatch]) {
 
 /// Cuts the power after `cut` disk changes, then at random points, and checks each recovery.
 /// Returns the first run's number of changes.
-fn lives(seed: u64, cut: Option<u64>) -> u64 {
+fn run_with_power_cuts(seed: u64, cut: Option<u64>) -> u64 {
     let mut run = Run::new(seed);
     let (mut log, _) = run.open(0).expect("a new log");
     let before = run.disk.changes();
@@ -298,9 +298,9 @@ fn lives(seed: u64, cut: Option<u64>) -> u64 {
 fn a_power_cut_loses_no_flushed_records_and_leaves_no_gaps() {
     let mut visited = 0;
     for seed in 0..4 {
-        let changes = lives(seed, None);
+        let changes = run_with_power_cuts(seed, None);
         for cut in 0..changes {
-            lives(seed, Some(cut));
+            run_with_power_cuts(seed, Some(cut));
         }
         visited += changes;
     }

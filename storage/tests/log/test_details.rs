@@ -35,7 +35,7 @@ fn an_empty_partition_has_only_an_empty_segment_and_its_metadata_file() {
 }
 
 #[test]
-fn a_folder_of_another_topic_is_refused() {
+fn a_directory_of_another_topic_is_refused() {
     let disk = mem_disk();
     let mut first = opening(false, Offset::ZERO);
     first.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));

@@ -67,20 +67,20 @@ fn keeps_the_contract_with(disk: &AnyDisk, root: &Path, adapt: fn(AnyFile) -> An
 
 #[test]
 fn the_operating_systems_disk_keeps_the_contract() {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     keeps_the_contract(&AnyDisk::OS, root.path());
 }
 
 #[test]
 fn the_portable_code_keeps_the_contract() {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     keeps_the_contract_with(&AnyDisk::OS, root.path(), portable);
 }
 
 #[test]
 fn native_and_portable_files_zero_exactly_the_given_range() {
     for adapt in [identity, portable] {
-        let root = tempfile::tempdir().expect("a folder");
+        let root = tempfile::tempdir().expect("a directory");
         let path = root.path().join("a");
         let file = AnyDisk::OS.open(&path, OpenMode::Create).map(adapt).expect("made");
         let mut content = vec![1; 200_000];
@@ -94,7 +94,7 @@ fn native_and_portable_files_zero_exactly_the_given_range() {
 #[test]
 fn native_and_portable_locks_are_held_until_their_file_is_closed() {
     for adapt in [identity, portable] {
-        let root = tempfile::tempdir().expect("a folder");
+        let root = tempfile::tempdir().expect("a directory");
         let open = || AnyDisk::OS.open(&root.path().join("lock"), OpenMode::Create).map(adapt);
         let first = open().expect("opened");
         let second = open().expect("opened");
@@ -108,20 +108,20 @@ fn native_and_portable_locks_are_held_until_their_file_is_closed() {
 #[test]
 fn the_simulated_disk_keeps_the_contract() {
     let disk = MemDisk::new();
-    disk.create_dir(Path::new("data/t-0")).expect("a folder");
+    disk.create_dir(Path::new("data/t-0")).expect("a directory");
     keeps_the_contract(&disk.any(), Path::new("data/t-0"));
 }
 
 #[test]
 fn either_disk_keeps_the_contract() {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     keeps_the_contract(&AnyDisk::OS, root.path());
     keeps_the_contract(&MemDisk::new().any(), Path::new(""));
 }
 
 #[test]
 fn a_slice_keeps_its_map_alive_on_either_disk() {
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     let file = AnyDisk::OS.open(&root.path().join("a"), OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
     let map = file.map(3, 3).expect("mapped").expect("mmap works");

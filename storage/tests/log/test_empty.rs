@@ -60,7 +60,7 @@ fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     assert_eq!(try_open(&disk, DIR, false, end).expect("the segments are back"), end);
 }
 
-/// A full truncation used to leave the folder without any segment for a moment.
+/// A full truncation used to leave the directory without any segment for a moment.
 #[test]
 fn a_log_that_starts_over_opens_after_a_power_cut() {
     for (start, seed) in [0, 30].into_iter().flat_map(|start| (0..8).map(move |seed| (start, seed)))

@@ -68,7 +68,7 @@ fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
 }
 
 /// Found by simulation: recovery treated a segment as durable although its name was not synced, and
-/// no later flush synced the folder.
+/// no later flush synced the directory.
 #[test]
 fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
     for seed in 0..16 {

@@ -54,7 +54,7 @@ fn partition(topic: &str) -> TopicPartition {
     TopicPartition { topic: TopicName::new(topic).expect("legal"), partition: PartitionIndex(0) }
 }
 
-/// Returns all files below a folder of a disk, by their relative paths.
+/// Returns all files below a directory of a disk, by their relative paths.
 fn files(disk: &AnyDisk, dir: &Path) -> Files {
     let mut files = Files::new();
     for entry in disk.list(dir).expect("listed") {
@@ -74,7 +74,7 @@ fn files(disk: &AnyDisk, dir: &Path) -> Files {
     files
 }
 
-/// Like [`files`], but for a real folder.
+/// Like [`files`], but for a real directory.
 fn kept(dir: &Path) -> Files {
     let mut files = Files::new();
     for entry in std::fs::read_dir(dir).expect("the fixture") {
@@ -94,7 +94,7 @@ fn disk() -> MemDisk {
     let disk = MemDisk::new();
     for (name, bytes) in kept(&fixture()) {
         let path = Path::new(DIR).join(name);
-        disk.create_dir(path.parent().expect("a folder")).expect("made");
+        disk.create_dir(path.parent().expect("a directory")).expect("made");
         let file = disk.open(&path, OpenMode::CreateNew).expect("made");
         file.write_at(&[IoSlice::new(&bytes)], 0).expect("written");
     }
@@ -266,9 +266,9 @@ fn written() -> Files {
     record_siblings(&[&dir], Path::new(DIR), None).expect("written");
     dir.close(14).expect("marked");
     let mut files = files(&disk.any(), Path::new(DIR));
-    let folder = Path::new("compacting-0");
-    files.retain(|name, _| !name.starts_with(folder));
-    files.extend(interrupted.into_iter().map(|(name, bytes)| (folder.join(name), bytes)));
+    let subdir = Path::new("compacting-0");
+    files.retain(|name, _| !name.starts_with(subdir));
+    files.extend(interrupted.into_iter().map(|(name, bytes)| (subdir.join(name), bytes)));
     files
 }
 
@@ -286,8 +286,8 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     }
     let [recovery, start, ..] = &all;
     let open_files = OpenFiles::new(disk.any(), Budget::default());
-    for folder in dir.subdirs().expect("listed") {
-        let Subdir::Partition(id) = folder else { panic!("{folder:?} is not a partition") };
+    for subdir in dir.subdirs().expect("listed") {
+        let Subdir::Partition(id) = subdir else { panic!("{subdir:?} is not a partition") };
         let offset = |offsets: &Offsets| offsets.get(&id).copied().unwrap_or(Offset::ZERO);
         let opening = OpenContext {
             topic_id: None,
@@ -410,7 +410,7 @@ fn write() {
     let dir = fixture();
     for (name, bytes) in written() {
         let path = dir.join(name);
-        std::fs::create_dir_all(path.parent().expect("a folder")).expect("made");
+        std::fs::create_dir_all(path.parent().expect("a directory")).expect("made");
         std::fs::write(path, bytes).expect("written");
     }
     std::fs::write(dir.join("content.txt"), content(&disk(), false)).expect("written");

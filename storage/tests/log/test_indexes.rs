@@ -177,7 +177,7 @@ fn a_log_with_a_lost_index_can_be_truncated() {
         append(&mut log, batch(&[1, 1, 1], 100)).expect("appended");
     }
     let mut log = reopen(&disk, log, || {
-        let names = disk.list(Path::new(DIR)).expect("the folder is there");
+        let names = disk.list(Path::new(DIR)).expect("the directory is there");
         for entry in names.iter().filter(|entry| entry.name.ends_with(".index")) {
             let file = disk.open(&path(&entry.name), OpenMode::Write).expect("the file exists");
             file.zero(0..file.size().expect("a file")).expect("zeroed");

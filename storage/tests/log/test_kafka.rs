@@ -12,7 +12,7 @@ use crate::support::{batch, by, open_with, opening, read_all};
 fn copy(partition: &str) -> (tempfile::TempDir, PathBuf) {
     let from =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kafka-4.3.1").join(partition);
-    let root = tempfile::tempdir().expect("a folder");
+    let root = tempfile::tempdir().expect("a directory");
     let to = root.path().join(partition);
     std::fs::create_dir(&to).expect("made");
     for entry in std::fs::read_dir(from).expect("the fixture") {

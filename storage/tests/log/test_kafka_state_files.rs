@@ -30,8 +30,8 @@ fn read(path: &str) -> Vec<u8> {
     std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-fn names(folder: &str) -> Vec<String> {
-    let entries = std::fs::read_dir(fixtures().join(folder)).expect("a folder of fixtures");
+fn names(subdir: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(fixtures().join(subdir)).expect("a directory of fixtures");
     let mut names: Vec<_> =
         entries.map(|e| e.expect("an entry").file_name().into_string().expect("ASCII")).collect();
     names.sort();
@@ -199,12 +199,12 @@ fn the_offsets_and_topic_ids_are_read_and_written_again() {
 
 #[test]
 fn kafkas_log_dir_is_refused() {
-    let scratch = tempfile::tempdir().expect("a folder");
+    let scratch = tempfile::tempdir().expect("a directory");
     for entry in std::fs::read_dir(fixtures()).expect("fixtures") {
         let entry = entry.expect("an entry");
         let to = scratch.path().join(entry.file_name());
         if entry.path().is_dir() {
-            std::fs::create_dir(to).expect("a folder");
+            std::fs::create_dir(to).expect("a directory");
         } else {
             std::fs::copy(entry.path(), to).expect("a copy");
         }

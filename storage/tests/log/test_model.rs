@@ -212,7 +212,7 @@ proptest! {
 
     #[test]
     fn the_same_holds_on_the_operating_systems_disk(steps in prop::collection::vec(step(), 1..60), small: bool) {
-        let root = tempfile::tempdir().expect("a folder");
+        let root = tempfile::tempdir().expect("a directory");
         let mut pair = Pair::new(AnyDisk::OS, &root.path().join("t-0"), config(small));
         for step in &steps {
             pair.run(step);

@@ -33,23 +33,23 @@ fn log_dirs(disk: &MemDisk) -> [LogDir; 2] {
 struct Mover<'a> {
     from: &'a LogDir,
     to: &'a LogDir,
-    folders: Move,
+    dir_move: Move,
     copy: LogCopy,
 }
 
 impl<'a> Mover<'a> {
     fn begin(from: &'a LogDir, to: &'a LogDir) -> io::Result<Self> {
-        let folders = Move::new(&partition(), Uuid::from_u128(7)).expect("the name is short");
-        folders.begin(to)?;
-        let copy = LogCopy::begin(to.disk().clone(), folders.path(to))?;
-        Ok(Self { from, to, folders, copy })
+        let dir_move = Move::new(&partition(), Uuid::from_u128(7)).expect("the name is short");
+        dir_move.begin(to)?;
+        let copy = LogCopy::begin(to.disk().clone(), dir_move.path(to))?;
+        Ok(Self { from, to, dir_move, copy })
     }
 
     fn switch(mut self, log: &mut Log) -> Result<(), RelocateError> {
         let mut original = None;
         log.relocate(&mut self.copy, &self.to.partition_path(&partition()), || {
-            original = Some(self.folders.commit(self.from)?);
-            self.folders.finish(self.to).map_err(RelocateError::Rename)
+            original = Some(self.dir_move.commit(self.from)?);
+            self.dir_move.finish(self.to).map_err(RelocateError::Rename)
         })?;
         self.from.remove(&original.expect("it was committed")).map_err(RelocateError::Rename)
     }
@@ -119,11 +119,11 @@ fn content(log: &Log) -> Vec<Vec<u8>> {
 fn restart(disk: &MemDisk, recovery_point: Offset) -> Log {
     let [a, b] = log_dirs(disk);
     let mut paths = Vec::new();
-    for (dir, folders) in [&a, &b].into_iter().zip(recover_moves(&[&a, &b]).expect("recovered")) {
-        for folder in folders {
-            match folder {
+    for (dir, subdirs) in [&a, &b].into_iter().zip(recover_moves(&[&a, &b]).expect("recovered")) {
+        for subdir in subdirs {
+            match subdir {
                 Subdir::Partition(partition) => paths.push(dir.partition_path(&partition)),
-                Subdir::Deleting(_) => dir.remove(&folder).expect("removed"),
+                Subdir::Deleting(_) => dir.remove(&subdir).expect("removed"),
                 Subdir::Future(_) | Subdir::Stray(_) | Subdir::Trash(_) => {}
             }
         }
@@ -205,7 +205,7 @@ fn a_log_stays_in_service_if_its_dir_has_no_free_space_for_the_new_name() {
     }
     let refused = log.relocate(&mut mover.copy, &b.partition_path(&partition()), || {
         disk.inject(Fault::Name, 1);
-        mover.folders.commit(&a).map(drop)
+        mover.dir_move.commit(&a).map(drop)
     });
     assert!(matches!(refused, Err(RelocateError::Copy(_))), "{refused:?}");
     for _ in 0..2 {

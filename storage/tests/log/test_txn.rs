@@ -16,8 +16,8 @@ use storage::segment::txn_index::{AbortedTransaction, TxnIndex};
 use crate::support::{DIR, flush, mem_disk, open, open_with, opening};
 
 fn fixture(name: &str) -> Vec<u8> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kafka-4.3.1/txn-0");
-    std::fs::read(folder.join(name)).expect("a fixture")
+    let subdir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kafka-4.3.1/txn-0");
+    std::fs::read(subdir.join(name)).expect("a fixture")
 }
 
 pub(crate) fn written() -> Vec<RecordBatch> {

@@ -120,15 +120,15 @@ pub(super) async fn lose_partition(
     downtime: Duration,
 ) -> bool {
     let process = &mut fleet.processes[victim];
-    let folders: Vec<PathBuf> =
+    let subdirs: Vec<PathBuf> =
         world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir)).collect();
-    if folders.is_empty() || !world.durability.give_up(world, process.id, None) {
+    if subdirs.is_empty() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
     process.die(Crash::Killed);
-    let folder = &folders[nth % folders.len()];
-    world.log_event(Event::Note(format!("{} is deleted", folder.display())));
-    process.disk.restore(folder, None);
+    let subdir = &subdirs[nth % subdirs.len()];
+    world.log_event(Event::Note(format!("{} is deleted", subdir.display())));
+    process.disk.restore(subdir, None);
     restart_later(fleet, nth.is_multiple_of(3), downtime).await;
     true
 }
@@ -163,10 +163,10 @@ pub(super) async fn lose_last(
     if is_lost {
         let process = &mut fleet.processes[victim];
         process.die(Crash::Killed);
-        let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir));
-        let metrics = folders.filter(|folder| folder.to_string_lossy().contains(METRICS));
-        for folder in metrics {
-            process.disk.restore(&folder, None);
+        let subdirs = world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir));
+        let metrics = subdirs.filter(|subdir| subdir.to_string_lossy().contains(METRICS));
+        for subdir in metrics {
+            process.disk.restore(&subdir, None);
         }
     }
     world.network.heal(&flows, PacketFault::Silence);
@@ -193,6 +193,6 @@ fn partitions(disk: &AnyDisk, dir: &Path) -> Vec<PathBuf> {
         let number = name.rsplit_once('-').map(|(_, number)| number);
         number.is_some_and(|number| number.parse::<u32>().is_ok()) && name != "__cluster_metadata-0"
     };
-    let folders = entries.filter(|entry| entry.is_dir && is_partition(&entry.name));
-    folders.map(|entry| dir.join(entry.name)).collect()
+    let subdirs = entries.filter(|entry| entry.is_dir && is_partition(&entry.name));
+    subdirs.map(|entry| dir.join(entry.name)).collect()
 }

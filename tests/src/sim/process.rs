@@ -19,7 +19,7 @@ use server::api::ExtensionHandlers;
 use server::backups::restore::{self, Outcome, Progress, Request, RestoreError};
 use server::context::NodeContext;
 use server::lifecycle::{Node, OpenedNode, StartError, StreamListener};
-use storage::disk::{FolderCopy, MemDisk};
+use storage::disk::{DirCopy, MemDisk};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
@@ -62,7 +62,7 @@ pub(super) struct Process {
     /// The error of its clock in milliseconds.
     clock_error: &'static AtomicI64,
     /// Copies of its log dirs, and the number of the process that ran when they were made.
-    backups: (u64, BTreeMap<PathBuf, FolderCopy>),
+    backups: (u64, BTreeMap<PathBuf, DirCopy>),
     running: Option<Node>,
     incarnations: u64,
     /// The earlier processes. Their tasks end by themselves, and must then have freed
@@ -254,7 +254,7 @@ impl Process {
 
     /// Returns the copy of a log dir, but only if the broker has restarted since the backup:
     /// otherwise the broker could not detect that the copy is old.
-    pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
+    pub(super) fn backup(&self, dir: &Path) -> Option<DirCopy> {
         let (incarnation, copies) = &self.backups;
         copies.get(dir).filter(|_| *incarnation < self.incarnations).cloned()
     }

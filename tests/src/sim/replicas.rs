@@ -132,11 +132,11 @@ fn end(log: Log) -> Offset {
 pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
     let disk = world.disk(id);
     let name = format!("{}-{}", of.topic, of.partition.get());
-    let folders = world.shape.dirs().map(|dir| dir.join(&name));
-    let segments = folders.flat_map(|folder| {
-        let entries = disk.list(&folder).unwrap_or_default().into_iter();
+    let subdirs = world.shape.dirs().map(|dir| dir.join(&name));
+    let segments = subdirs.flat_map(|subdir| {
+        let entries = disk.list(&subdir).unwrap_or_default().into_iter();
         let logs = entries.filter(|entry| entry.name.ends_with(".log"));
-        logs.map(move |entry| folder.join(entry.name))
+        logs.map(move |entry| subdir.join(entry.name))
     });
     let contents = segments.filter_map(|path| read_file(&disk.any(), &path).ok());
     // The last batch of a segment is followed by preallocated space.

@@ -392,18 +392,19 @@ async fn delete_all_topics(world: &World, admin: &Admin) {
         for deleted in admin.deleted_topics().await.unwrap_or_default() {
             drop(admin.purge_topic(protocol::ids::TopicId(deleted.id)).await);
         }
-        let left = folders_left(world);
+        let left = subdirs_left(world);
         if left.is_empty() {
             return;
         }
         if Instant::now() >= max_wait {
-            return world.record_violation(format!("deleted topics have folders left: {left:?}"));
+            return world
+                .record_violation(format!("deleted topics have directories left: {left:?}"));
         }
     }
 }
 
 /// Returns the remaining directories of deleted topics.
-fn folders_left(world: &World) -> Vec<String> {
+fn subdirs_left(world: &World) -> Vec<String> {
     let dirs = world.disks.iter().flat_map(|disk| world.shape.dirs().map(move |dir| (disk, dir)));
     let entries = dirs.flat_map(|(disk, dir)| disk.list(&dir).unwrap_or_default());
     let image = world.metadata.image();

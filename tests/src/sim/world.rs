@@ -108,7 +108,7 @@ impl World {
         // During a move between log dirs, the `-future` directory is the replica once the original
         // has been renamed to `-delete` with the same id.
         let names: Vec<String> =
-            self.shape.dirs().flat_map(|dir| self.disk(id).saved_folders(&dir)).collect();
+            self.shape.dirs().flat_map(|dir| self.disk(id).saved_subdirs(&dir)).collect();
         let originals = names.iter().filter_map(|name| name.strip_suffix("-delete"));
         let originals = originals.filter(|stem| stem.starts_with(&format!("{of}.")));
         originals.flat_map(|stem| files(&format!("{stem}-future"))).collect()

@@ -48,8 +48,8 @@ async fn create(admin: &Admin, topic: NewTopic) {
 }
 
 /// The total size of the `.log` files of a partition.
-fn log_bytes(folder: &Path) -> u64 {
-    let entries = std::fs::read_dir(folder).expect("the partition's folder").flatten();
+fn log_bytes(subdir: &Path) -> u64 {
+    let entries = std::fs::read_dir(subdir).expect("the partition's directory").flatten();
     let logs = entries.filter(|entry| entry.path().extension().is_some_and(|kind| kind == "log"));
     logs.filter_map(|entry| entry.metadata().ok()).map(|metadata| metadata.len()).sum()
 }
@@ -105,7 +105,7 @@ fn last_of(seen: &[(Offset, String, Option<String>)]) -> BTreeMap<String, String
 #[tokio::test]
 async fn the_last_record_of_every_key_survives_compaction_a_kill_and_a_policy_change() {
     let mut broker = eager();
-    let folder = broker.properties().log_dir().join("settings-0");
+    let subdir = broker.properties().log_dir().join("settings-0");
     let cluster = cluster(&broker).await;
     let topic_of = NewTopic::new("settings")
         .partitions(1)
@@ -115,7 +115,7 @@ async fn the_last_record_of_every_key_survives_compaction_a_kill_and_a_policy_ch
     let admin = Admin::new(cluster.clone());
     create(&admin, topic_of).await;
     let mut last = write(&cluster, 100, 100).await;
-    wait::until("10 MB to shrink", LIMIT, || (log_bytes(&folder) < 3 << 20).then_some(()))
+    wait::until("10 MB to shrink", LIMIT, || (log_bytes(&subdir) < 3 << 20).then_some(()))
         .expect("the log is compacted");
     let producer = Producer::new(cluster.clone(), ProducerOptions::default()).expect("a producer");
     producer.write(Record::tombstone(topic()).key("key-7")).await.expect("written");
@@ -124,7 +124,7 @@ async fn the_last_record_of_every_key_survives_compaction_a_kill_and_a_policy_ch
     let more = write(&cluster, 7, 500).await;
     last.extend(more);
     wait::until("the tombstone's segment to be compacted", LIMIT, || {
-        (log_bytes(&folder) < 3 << 20).then_some(())
+        (log_bytes(&subdir) < 3 << 20).then_some(())
     })
     .expect("the log is compacted");
     broker.kill();
@@ -151,7 +151,7 @@ async fn the_offsets_topic_stays_small_and_keeps_committed_offsets() {
     let cluster = cluster(&broker).await;
     let admin = Admin::new(cluster.clone());
     create(&admin, NewTopic::new("settings").partitions(1)).await;
-    let folder = broker.properties().log_dir().join("__consumer_offsets-0");
+    let subdir = broker.properties().log_dir().join("__consumer_offsets-0");
     let note = "n".repeat(4000);
     let commit = |at: i64| {
         let commit = CommittedOffset { metadata: note.clone(), ..CommittedOffset::at(Offset(at)) };
@@ -161,7 +161,7 @@ async fn the_offsets_topic_stays_small_and_keeps_committed_offsets() {
         admin.commit_offsets("readers", &commit(at)).await.expect("committed");
     }
     wait::until("6 MB of commits to shrink", LIMIT, || {
-        (log_bytes(&folder) < 5 << 19).then_some(())
+        (log_bytes(&subdir) < 5 << 19).then_some(())
     })
     .expect("the log is compacted");
     broker.kill();

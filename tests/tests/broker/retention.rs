@@ -89,7 +89,7 @@ impl Retained {
     /// indexes.
     fn await_files_from(&self, start: i64) {
         let gone = wait::until("old segments to be deleted", LIMIT, || {
-            let files = fs::read_dir(self.dir()).expect("the partition's folder").flatten();
+            let files = fs::read_dir(self.dir()).expect("the partition's directory").flatten();
             let names: BTreeSet<String> =
                 files.map(|file| file.file_name().to_string_lossy().into_owned()).collect();
             let is_old = |name: &String| {

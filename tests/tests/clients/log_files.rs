@@ -17,8 +17,8 @@ use std::time::Duration;
 const DUMP_LOG: &str = "org.apache.kafka.tools.DumpLogSegments";
 
 /// Compares the output of Kafka's tool and ours for files in a directory, except for stack traces.
-fn compare(kafka: &mut KafkaTools, folder: &Path, files: &str, options: &[&str]) {
-    let file = |name: &str| folder.join(name).display().to_string();
+fn compare(kafka: &mut KafkaTools, subdir: &Path, files: &str, options: &[&str]) {
+    let file = |name: &str| subdir.join(name).display().to_string();
     let files: Vec<String> = files.split(' ').map(file).collect();
     let mut arguments = vec!["--files".to_owned(), files.join(",")];
     arguments.extend(options.iter().map(|option| (*option).to_owned()));
@@ -44,7 +44,7 @@ fn compare(kafka: &mut KafkaTools, folder: &Path, files: &str, options: &[&str])
 async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
     let kept = StoppedLog::stopped().await;
     let mut kafka = KafkaTools::start().expect("Kafka's tools");
-    let segments = fs::read_dir(&kept.folder).expect("the folder").flatten();
+    let segments = fs::read_dir(&kept.subdir).expect("the directory").flatten();
     let mut names: Vec<String> =
         segments.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
@@ -53,28 +53,28 @@ async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
     let index = format!("{FIRST}.index");
     let times = format!("{FIRST}.timeindex");
     let both = format!("{index} {times}");
-    let mut same = |folder: &Path, files: &str, options: &[&str]| {
-        compare(&mut kafka, folder, files, options);
+    let mut same = |subdir: &Path, files: &str, options: &[&str]| {
+        compare(&mut kafka, subdir, files, options);
     };
-    same(&kept.folder, &all, &[]);
-    same(&kept.folder, &all, &["--deep-iteration", "--verify-index-only"]);
-    same(&kept.folder, &log, &["--print-data-log", "--max-bytes", "60000"]);
-    same(&kept.folder, &log, &["--print-data-log", "--skip-record-metadata"]);
-    same(&kept.folder, &both, &["--index-sanity-check"]);
-    let offsets = kept.folder.with_file_name("__consumer_offsets-0");
+    same(&kept.subdir, &all, &[]);
+    same(&kept.subdir, &all, &["--deep-iteration", "--verify-index-only"]);
+    same(&kept.subdir, &log, &["--print-data-log", "--max-bytes", "60000"]);
+    same(&kept.subdir, &log, &["--print-data-log", "--skip-record-metadata"]);
+    same(&kept.subdir, &both, &["--index-sanity-check"]);
+    let offsets = kept.subdir.with_file_name("__consumer_offsets-0");
     for number in 0..4 {
-        let folder = offsets.with_file_name(format!("__consumer_offsets-{number}"));
-        same(&folder, &log, &["--offsets-decoder"]);
-        let folder = offsets.with_file_name(format!("__transaction_state-{number}"));
-        same(&folder, &log, &["--transaction-log-decoder"]);
+        let subdir = offsets.with_file_name(format!("__consumer_offsets-{number}"));
+        same(&subdir, &log, &["--offsets-decoder"]);
+        let subdir = offsets.with_file_name(format!("__transaction_state-{number}"));
+        same(&subdir, &log, &["--transaction-log-decoder"]);
     }
 
-    let at = second_batch(&kept.folder.join(&log));
+    let at = second_batch(&kept.subdir.join(&log));
     let mut after_damage =
         |file: &str, position: u64, bytes: &[u8], shown: &str, options: &[&str]| {
-            kept.after_damage(|folder| {
-                overwrite(&folder.join(file), position, bytes);
-                same(folder, shown, options);
+            kept.after_damage(|subdir| {
+                overwrite(&subdir.join(file), position, bytes);
+                same(subdir, shown, options);
             });
         };
     after_damage(&log, at + 100, b"damaged", &log, &[]);
@@ -116,10 +116,10 @@ async fn the_records_of_share_groups_and_streams_groups_are_decoded_as_by_kafkas
     broker.stop().expect("the broker stops");
     let mut kafka = KafkaTools::start().expect("Kafka's tools");
     let dir = broker.properties().get("log.dirs").to_owned();
-    for (folder, decoder) in [
+    for (subdir, decoder) in [
         ("__consumer_offsets-0", "--offsets-decoder"),
         ("__share_group_state-0", "--share-group-state-decoder"),
     ] {
-        compare(&mut kafka, &Path::new(&dir).join(folder), &format!("{FIRST}.log"), &[decoder]);
+        compare(&mut kafka, &Path::new(&dir).join(subdir), &format!("{FIRST}.log"), &[decoder]);
     }
 }

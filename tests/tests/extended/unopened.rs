@@ -84,7 +84,7 @@ impl Unopened {
         TestClient::to(self.broker.address()).extent(&self.partition).await.ok()
     }
 
-    fn folders(&self) -> usize {
+    fn subdirs(&self) -> usize {
         let dirs = dirs(self.broker.properties().dir());
         dirs.iter().filter(|dir| dir.join(self.partition.to_string()).exists()).count()
     }
@@ -97,7 +97,7 @@ async fn a_repaired_log_is_served_without_a_restart() {
         let samples = Samples::of(unopened.http).expect("the page");
         samples.get("sapwood_cluster_offline_partitions")
     };
-    assert_eq!((offline(), unopened.folders()), (Some(1.0), 1), "no new log may be created");
+    assert_eq!((offline(), unopened.subdirs()), (Some(1.0), 1), "no new log may be created");
     unopened.segment.restore();
     let is_served = async || unopened.extent().await == Some(EXTENT);
     wait::until_async("the log to be served", LIMIT, is_served).await.expect("in time");
@@ -112,7 +112,7 @@ async fn the_checkpoints_of_a_log_survive_a_broker_that_could_not_open_it() {
     unopened.broker.stop().expect("a clean shutdown");
     unopened.segment.restore();
     unopened.broker.restart().expect("the broker restarts");
-    assert_eq!((unopened.extent().await, unopened.folders()), (Some(EXTENT), 1));
+    assert_eq!((unopened.extent().await, unopened.subdirs()), (Some(EXTENT), 1));
 }
 
 /// Previously, a file could become shorter without the broker reporting a problem.

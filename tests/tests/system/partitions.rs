@@ -270,8 +270,8 @@ fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
         (write(&mut client, "fresh") == 0).then_some(())
     })
     .expect("new leaders do not wait for the disk");
-    let folder = idle.lab.machines[1].broker.properties().dir().join("second/fresh-0");
-    let is_deleted = || (!folder.join("00000000000000000000.log").exists()).then_some(());
+    let subdir = idle.lab.machines[1].broker.properties().dir().join("second/fresh-0");
+    let is_deleted = || (!subdir.join("00000000000000000000.log").exists()).then_some(());
     wait::until("old records to expire there", FAILOVER_MAX, is_deleted)
         .expect("retention does not wait for the disk");
     idle.lab.machines[1].disk.resume().expect("the disk resumes");

@@ -193,7 +193,7 @@ impl ClassicGroup {
         let parked_syncs = self.members.iter().any(|member| member.sync.is_some());
         let preparing = self.state == GroupState::PreparingRebalance;
         let completing = self.state == GroupState::CompletingRebalance;
-        let wrong = match () {
+        let violation = match () {
             () if self.state == GroupState::Empty && !self.members.is_empty() => {
                 "an empty group has members"
             }
@@ -213,7 +213,7 @@ impl ClassicGroup {
             }
             () => return Ok(()),
         };
-        Err(format!("group {} in {}: {wrong}", self.id, self.state))
+        Err(format!("group {} in {}: {violation}", self.id, self.state))
     }
 }
 

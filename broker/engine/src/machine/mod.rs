@@ -13,14 +13,14 @@
 //! them, so that the next decision sees them. It releases the reply when they are committed. If it
 //! loses leadership, it drops the machine and replays the log.
 //!
-//! # The four laws
+//! # The four properties
 //!
-//! A generic test (`broker/engine/tests/machines/laws`) checks them for every machine:
+//! A generic test (`broker/engine/tests/machines/properties`) checks them for every machine:
 //!
 //! - **replay**: hard state rebuilt from the emitted records equals live hard state;
-//! - **silence**: `apply` emits nothing and cannot fail;
+//! - **pure apply**: `apply` emits nothing and cannot fail;
 //! - **determinism**: the same inputs at the same times give the same records and outputs;
-//! - **forgetting**: the state that `apply` rebuilds is valid even though all soft state is lost.
+//! - **recovery**: the state that `apply` rebuilds is valid even though all soft state is lost.
 
 mod api_error;
 pub mod fields;

@@ -303,8 +303,8 @@ impl<'a, K, V> Cursor<'a, K, V> {
 
     fn shares_chunk_with(&self, other: &Self) -> bool {
         match (self.chunks.first(), other.chunks.first()) {
-            (Some(mine), Some(theirs)) => {
-                self.at == 0 && other.at == 0 && Arc::ptr_eq(mine, theirs)
+            (Some(ours), Some(theirs)) => {
+                self.at == 0 && other.at == 0 && Arc::ptr_eq(ours, theirs)
             }
             _ => false,
         }

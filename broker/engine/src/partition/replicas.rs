@@ -626,8 +626,8 @@ mod tests {
         let mut replicas = three(&[1]);
         replicas.update_progress(NodeId(2), 4, both(99), Offset(99), at(1));
         replicas.update_progress(NodeId(3), 5, both(99), Offset(99), at(1));
-        let lives = |id, epoch| (id, epoch) == (NodeId(3), Some(5));
-        let proposal = replicas.proposal(at(2), LAG_MAX, &position(99, 99), lives);
+        let is_alive = |id, epoch| (id, epoch) == (NodeId(3), Some(5));
+        let proposal = replicas.proposal(at(2), LAG_MAX, &position(99, 99), is_alive);
         assert_eq!(proposal, Some(nodes(&[1, 3])));
     }
 }

@@ -1,6 +1,6 @@
-//! Tests the state machines from outside: with generated inputs ([`laws`]), and with scripts.
+//! Tests the state machines from outside: with generated inputs ([`properties`]), and with scripts.
 
-mod laws;
+mod properties;
 #[expect(clippy::disallowed_methods, reason = "the scripts are files")]
 mod script;
 mod topics;

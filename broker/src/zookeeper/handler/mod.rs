@@ -204,9 +204,9 @@ impl<'a> Handler<'a> {
     }
 
     /// Checks a path and the permission for it, and returns it without the chroot.
-    fn resolve<'p>(&self, spelled: &'p str, is_change: bool) -> Result<&'p str, Failure> {
-        path::check(spelled)?;
-        let path = path::without_chroot(spelled, &self.chroot);
+    fn resolve<'p>(&self, client_path: &'p str, is_change: bool) -> Result<&'p str, Failure> {
+        path::check(client_path)?;
+        let path = path::without_chroot(client_path, &self.chroot);
         let names = path::names(path);
         if let Some((operation, resource, name)) = path::permission(&names, is_change) {
             let permissions = self.peer.permissions(&self.service.broker);

@@ -17,11 +17,11 @@ impl Handler<'_> {
     /// Reads a node, and sets a watch on it. Only `exists` watches a node that is missing.
     pub(super) async fn read(
         &mut self,
-        spelled: &str,
+        client_path: &str,
         watch: Option<WatchKind>,
         watches_missing: bool,
     ) -> Result<View, Failure> {
-        let path = self.resolve(spelled, false)?;
+        let path = self.resolve(client_path, false)?;
         let names = path::names(path);
         let from_coordinator = Box::pin(offsets::view(self.peer, &names)).await?;
 
@@ -35,7 +35,7 @@ impl Handler<'_> {
                 state.watches.add(
                     self.connection,
                     Watch { path: path.to_owned(), kind },
-                    spelled,
+                    client_path,
                 )?;
             }
             view.ok_or(Code::NoNode)?
@@ -77,16 +77,17 @@ impl Handler<'_> {
             (children, WatchKind::Children, Some(zxid)),
         ];
         for (paths, kind, seen) in lists {
-            for spelled in paths.iter().collect::<BTreeSet<_>>() {
+            for client_path in paths.iter().collect::<BTreeSet<_>>() {
                 // A path that is not allowed any more cannot be reported alone, so its watch is
                 // dropped.
-                let Ok(path) = self.resolve(spelled, false) else { continue };
+                let Ok(path) = self.resolve(client_path, false) else { continue };
                 let watch = Watch { path: path.to_owned(), kind };
                 let mut state = self.service.state();
                 match missed(&state, &watch, seen) {
-                    None => state.watches.add(self.connection, watch, spelled)?,
+                    None => state.watches.add(self.connection, watch, client_path)?,
                     Some(kind) => {
-                        self.output.extend(Event { kind, path: (*spelled).to_owned() }.encode());
+                        self.output
+                            .extend(Event { kind, path: (*client_path).to_owned() }.encode());
                     }
                 }
             }

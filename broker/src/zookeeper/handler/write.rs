@@ -15,13 +15,13 @@ impl Handler<'_> {
     /// Creates a node. Returns its path as the client spells it.
     pub(super) async fn create(
         &mut self,
-        spelled: &str,
+        client_path: &str,
         data: Option<&[u8]>,
         mode: CreateMode,
     ) -> Result<(String, Stat), Failure> {
         // The number is part of the name, so it must be there when the path is checked.
         let number = if mode.is_sequential { FIRST_NUMBER } else { "" };
-        let whole = format!("{spelled}{number}");
+        let whole = format!("{client_path}{number}");
         let path = self.resolve(&whole, true)?;
         if !mode.is_open {
             let why = "ZooKeeper's ACLs are not supported. Use world:anyone, and Kafka's ACLs";
@@ -39,7 +39,7 @@ impl Handler<'_> {
                 let create = Change::Create { path, data, ephemeral, sequential };
                 let (created, stat) = self.change_node(create).await?;
                 let number = created.strip_prefix(stem).unwrap_or_default();
-                return Ok((format!("{spelled}{number}"), stat));
+                return Ok((format!("{client_path}{number}"), stat));
             }
             _ if mode.is_ephemeral => return Err(admin::read_only(&names)),
             Area::Offsets => {
@@ -58,11 +58,11 @@ impl Handler<'_> {
 
     pub(super) async fn set_data(
         &mut self,
-        spelled: &str,
+        client_path: &str,
         data: Option<&[u8]>,
         version: i32,
     ) -> Result<Stat, Failure> {
-        let path = self.resolve(spelled, true)?;
+        let path = self.resolve(client_path, true)?;
         let names = path::names(path);
         let bytes = data.unwrap_or_default();
         match Area::of(&names) {
@@ -84,8 +84,8 @@ impl Handler<'_> {
         Ok(Stat::default())
     }
 
-    pub(super) async fn delete(&mut self, spelled: &str, version: i32) -> Result<(), Failure> {
-        let path = self.resolve(spelled, true)?;
+    pub(super) async fn delete(&mut self, client_path: &str, version: i32) -> Result<(), Failure> {
+        let path = self.resolve(client_path, true)?;
         let names = path::names(path);
         match Area::of(&names) {
             Area::Stored => {

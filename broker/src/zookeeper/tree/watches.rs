@@ -49,23 +49,24 @@ struct Watcher {
 }
 
 impl Watches {
-    /// Adds a watch, unless the connection has it already. Its event will name the path `spelled`.
+    /// Adds a watch, unless the connection has it already. Its event will name the path
+    /// `client_path`.
     pub(crate) fn add(
         &mut self,
         connection: ConnectionId,
         watch: Watch,
-        spelled: &str,
+        client_path: &str,
     ) -> Result<(), Failure> {
         let watcher = self.watchers.entry(connection).or_default();
         if watcher.watches.contains_key(&watch) {
             return Ok(());
         }
-        if watcher.bytes + size(spelled) > CONNECTION_BYTES_MAX {
+        if watcher.bytes + size(client_path) > CONNECTION_BYTES_MAX {
             let why = format!("the connection's watches would exceed {CONNECTION_BYTES_MAX} bytes");
             return Err(Failure::invalid(why));
         }
-        watcher.bytes += size(spelled);
-        watcher.watches.insert(watch.clone(), spelled.to_owned());
+        watcher.bytes += size(client_path);
+        watcher.watches.insert(watch.clone(), client_path.to_owned());
         self.watched.entry(watch).or_default().insert(connection);
         Ok(())
     }

@@ -51,7 +51,7 @@ use crate::lock;
 pub use content::Saved;
 pub use fault::{Fault, Work};
 pub use file::{MemFile, MemMap};
-pub use volume::FolderCopy;
+pub use volume::DirCopy;
 
 /// A simulated disk. Clones share the same disk, and stay valid for as long as the original handle
 /// does.
@@ -186,8 +186,8 @@ impl MemDisk {
     }
 
     /// Returns the names of the subdirectories that are certain to survive a power cut.
-    pub fn saved_folders(&self, dir: &Path) -> Vec<String> {
-        self.state().tree.saved_folders(dir)
+    pub fn saved_subdirs(&self, dir: &Path) -> Vec<String> {
+        self.state().tree.saved_subdirs(dir)
     }
 
     /// Sets the time that the device takes for each operation of this kind.

@@ -29,13 +29,13 @@ pub(super) struct Inode {
 }
 
 /// A copy of a directory and everything in it, outside any tree.
-pub(super) type Copied = Arc<Mutex<Folder>>;
+pub(super) type Copied = Arc<Mutex<Directory>>;
 
 /// The file or directory that a name refers to.
 #[derive(Clone, Debug)]
 enum Node {
     File(Arc<Mutex<Inode>>),
-    Folder(Arc<Mutex<Folder>>),
+    Directory(Arc<Mutex<Directory>>),
 }
 
 type Names = BTreeMap<String, Node>;
@@ -43,7 +43,7 @@ type Names = BTreeMap<String, Node>;
 type Step = Vec<(String, Option<Node>)>;
 
 #[derive(Debug, Default)]
-pub(super) struct Folder {
+pub(super) struct Directory {
     now: Names,
     durable: Names,
     /// The steps from `durable` to `now`, in order, each with its change number.
@@ -53,14 +53,14 @@ pub(super) struct Folder {
 /// All files and directories that have a name.
 #[derive(Debug, Default)]
 pub(super) struct Tree {
-    root: Arc<Mutex<Folder>>,
+    root: Arc<Mutex<Directory>>,
     /// The number of changes so far. The power can be cut at each of them.
     pub(super) changes: u64,
     /// The change number up to which the file system's journal of names and lengths is durable.
     journaled: u64,
 }
 
-impl Folder {
+impl Directory {
     fn step(&mut self, change: u64, step: Step) {
         apply(&mut self.now, step.clone());
         self.pending.push((change, step));
@@ -102,7 +102,7 @@ impl Tree {
     pub(super) fn find_file(&self, path: &Path) -> io::Result<Arc<Mutex<Inode>>> {
         match self.find(path)? {
             Node::File(inode) => Ok(inode),
-            Node::Folder(_) => Err(io::ErrorKind::IsADirectory.into()),
+            Node::Directory(_) => Err(io::ErrorKind::IsADirectory.into()),
         }
     }
 
@@ -126,16 +126,16 @@ impl Tree {
         if let Some(parent) = path.parent() {
             self.create_dir(parent)?;
         }
-        self.link(path, Node::Folder(Arc::default()))
+        self.link(path, Node::Directory(Arc::default()))
     }
 
     pub(super) fn list(&self, dir: &Path) -> io::Result<Vec<DirEntry>> {
-        let folder = self.folder(dir)?;
+        let directory = self.directory(dir)?;
         let entry = |(name, node): (&String, &Node)| DirEntry {
             name: name.clone(),
-            is_dir: matches!(node, Node::Folder(_)),
+            is_dir: matches!(node, Node::Directory(_)),
         };
-        Ok(lock(&folder).now.iter().map(entry).collect())
+        Ok(lock(&directory).now.iter().map(entry).collect())
     }
 
     pub(super) fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -159,7 +159,7 @@ impl Tree {
     }
 
     pub(super) fn sync_dir(&mut self, dir: &Path) -> io::Result<()> {
-        lock(&*self.folder(dir)?).sync();
+        lock(&*self.directory(dir)?).sync();
         self.journaled = self.changes;
         Ok(())
     }
@@ -169,49 +169,52 @@ impl Tree {
     pub(super) fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         let files = self.saved_entries(dir).into_iter().filter_map(|(name, node)| match node {
             Node::File(inode) => Some((name, lock(&inode).content.saved())),
-            Node::Folder(_) => None,
+            Node::Directory(_) => None,
         });
         files.collect()
     }
 
     /// Like [`Self::saved_files`], but returns the subdirectories.
-    pub(super) fn saved_folders(&self, dir: &Path) -> Vec<String> {
+    pub(super) fn saved_subdirs(&self, dir: &Path) -> Vec<String> {
         let entries = self.saved_entries(dir).into_iter();
-        entries.filter(|(_, node)| matches!(node, Node::Folder(_))).map(|(name, _)| name).collect()
+        entries
+            .filter(|(_, node)| matches!(node, Node::Directory(_)))
+            .map(|(name, _)| name)
+            .collect()
     }
 
     fn saved_entries(&self, dir: &Path) -> Vec<(String, Node)> {
-        let mut folder = self.root.clone();
+        let mut directory = self.root.clone();
         for component in dir.components() {
             let Component::Normal(name) = component else { continue };
-            let next = name.to_str().and_then(|name| lock(&folder).durable.get(name).cloned());
-            let Some(Node::Folder(next)) = next else { return Vec::new() };
-            folder = next;
+            let next = name.to_str().and_then(|name| lock(&directory).durable.get(name).cloned());
+            let Some(Node::Directory(next)) = next else { return Vec::new() };
+            directory = next;
         }
-        lock(&folder).durable.clone().into_iter().collect()
+        lock(&directory).durable.clone().into_iter().collect()
     }
 
     /// Returns a copy of a directory as readers see it. Everything in the copy is durable.
-    pub(super) fn copy(&self, folder: &Path) -> Option<Copied> {
-        self.folder(folder).ok().map(|folder| copy(&lock(&folder)))
+    pub(super) fn copy(&self, directory: &Path) -> Option<Copied> {
+        self.directory(directory).ok().map(|directory| copy(&lock(&directory)))
     }
 
     /// Replaces a directory with a copy of `content`, or removes it. This is durable, together with
     /// all earlier changes in the parent directory.
-    pub(super) fn restore(&self, folder: &Path, content: Option<&Copied>) {
-        let Ok((above, name)) = self.parent(folder) else { return };
-        let node = content.map(|content| Node::Folder(copy(&lock(content))));
+    pub(super) fn restore(&self, directory: &Path, content: Option<&Copied>) {
+        let Ok((above, name)) = self.parent(directory) else { return };
+        let node = content.map(|content| Node::Directory(copy(&lock(content))));
         let mut above = lock(&above);
         above.step(self.changes, vec![(name, node)]);
         above.sync();
     }
 
     /// Returns the total size of all named files below a directory, including allocated space.
-    pub(super) fn bytes(&self, folder: &Path) -> u64 {
+    pub(super) fn bytes(&self, directory: &Path) -> u64 {
         let mut bytes = 0;
-        let Ok(folder) = self.folder(folder) else { return 0 };
-        each_folder(&folder, &mut |folder| {
-            for node in folder.now.values() {
+        let Ok(directory) = self.directory(directory) else { return 0 };
+        each_directory(&directory, &mut |directory| {
+            for node in directory.now.values() {
                 if let Node::File(inode) = node {
                     bytes += lock(inode).content.len();
                 }
@@ -223,15 +226,17 @@ impl Tree {
     /// Returns the number of named files and directories.
     pub(super) fn inodes(&self) -> u64 {
         let mut inodes = 0;
-        each_folder(&self.root, &mut |folder| inodes += folder.now.len() as u64);
+        each_directory(&self.root, &mut |directory| inodes += directory.now.len() as u64);
         inodes
     }
 
     pub(super) fn crash(&mut self, random: &mut SplitMix64) {
         let journaled = &mut self.journaled;
-        each_folder(&self.root, &mut |folder| *journaled = folder.crash(random).max(*journaled));
-        each_folder(&self.root, &mut |folder| {
-            for node in folder.now.values() {
+        each_directory(&self.root, &mut |directory| {
+            *journaled = directory.crash(random).max(*journaled)
+        });
+        each_directory(&self.root, &mut |directory| {
+            for node in directory.now.values() {
                 if let Node::File(inode) = node {
                     lock(inode).content.crash(*journaled, random);
                 }
@@ -246,33 +251,33 @@ impl Tree {
     }
 
     fn find(&self, path: &Path) -> io::Result<Node> {
-        let mut found = Node::Folder(self.root.clone());
+        let mut found = Node::Directory(self.root.clone());
         for component in path.components() {
             let Component::Normal(name) = component else { continue };
             let name = name.to_str().ok_or(io::ErrorKind::InvalidInput)?;
-            let Node::Folder(folder) = found else {
+            let Node::Directory(directory) = found else {
                 return Err(io::ErrorKind::NotADirectory.into());
             };
-            found = lock(&folder).now.get(name).cloned().ok_or(io::ErrorKind::NotFound)?;
+            found = lock(&directory).now.get(name).cloned().ok_or(io::ErrorKind::NotFound)?;
         }
         Ok(found)
     }
 
-    fn parent(&self, path: &Path) -> io::Result<(Arc<Mutex<Folder>>, String)> {
+    fn parent(&self, path: &Path) -> io::Result<(Arc<Mutex<Directory>>, String)> {
         let name =
             path.file_name().and_then(|name| name.to_str()).ok_or(io::ErrorKind::InvalidInput)?;
-        Ok((self.folder(path.parent().unwrap_or(Path::new("")))?, name.to_owned()))
+        Ok((self.directory(path.parent().unwrap_or(Path::new("")))?, name.to_owned()))
     }
 
-    fn folder(&self, path: &Path) -> io::Result<Arc<Mutex<Folder>>> {
+    fn directory(&self, path: &Path) -> io::Result<Arc<Mutex<Directory>>> {
         match self.find(path)? {
-            Node::Folder(folder) => Ok(folder),
+            Node::Directory(directory) => Ok(directory),
             Node::File(_) => Err(io::ErrorKind::NotADirectory.into()),
         }
     }
 }
 
-fn copy(folder: &Folder) -> Copied {
+fn copy(directory: &Directory) -> Copied {
     let copied = |node: &Node| match node {
         Node::File(inode) => {
             let Inode { content, warm_since, volume, .. } = &*lock(inode);
@@ -281,20 +286,21 @@ fn copy(folder: &Folder) -> Copied {
             let inode = Inode { content: content.copy(), warm_since, locked_in: None, volume };
             Node::File(Arc::new(Mutex::new(inode)))
         }
-        Node::Folder(inner) => Node::Folder(copy(&lock(inner))),
+        Node::Directory(inner) => Node::Directory(copy(&lock(inner))),
     };
-    let now: Names = folder.now.iter().map(|(name, node)| (name.clone(), copied(node))).collect();
-    Arc::new(Mutex::new(Folder { durable: now.clone(), now, pending: Vec::new() }))
+    let now: Names =
+        directory.now.iter().map(|(name, node)| (name.clone(), copied(node))).collect();
+    Arc::new(Mutex::new(Directory { durable: now.clone(), now, pending: Vec::new() }))
 }
 
 /// Calls `visit` for a directory, and then recursively, in name order, for the subdirectories that
 /// exist after that call.
-fn each_folder(folder: &Mutex<Folder>, visit: &mut impl FnMut(&mut Folder)) {
-    let mut folder = lock(folder);
-    visit(&mut folder);
-    for node in folder.now.values() {
-        if let Node::Folder(inner) = node {
-            each_folder(inner, visit);
+fn each_directory(directory: &Mutex<Directory>, visit: &mut impl FnMut(&mut Directory)) {
+    let mut directory = lock(directory);
+    visit(&mut directory);
+    for node in directory.now.values() {
+        if let Node::Directory(inner) = node {
+            each_directory(inner, visit);
         }
     }
 }

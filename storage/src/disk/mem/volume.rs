@@ -20,7 +20,7 @@ pub(super) struct Volume {
 
 /// The content of a directory at some point, as in a backup or a snapshot of its device.
 #[derive(Clone, Debug)]
-pub struct FolderCopy(Copied);
+pub struct DirCopy(Copied);
 
 impl MemDisk {
     /// Mounts a separate device, which holds everything that is created below `at` from now on.
@@ -80,14 +80,14 @@ impl MemDisk {
     }
 
     /// Copies a directory as it is visible now.
-    pub fn copy(&self, folder: &Path) -> Option<FolderCopy> {
-        self.state().tree.copy(folder).map(FolderCopy)
+    pub fn copy(&self, directory: &Path) -> Option<DirCopy> {
+        self.state().tree.copy(directory).map(DirCopy)
     }
 
     /// Durably replaces a directory with a copy, or removes it. Call this only while no process
     /// runs.
-    pub fn restore(&self, folder: &Path, copy: Option<&FolderCopy>) {
-        self.state().tree.restore(folder, copy.map(|copy| &copy.0));
+    pub fn restore(&self, directory: &Path, copy: Option<&DirCopy>) {
+        self.state().tree.restore(directory, copy.map(|copy| &copy.0));
     }
 }
 

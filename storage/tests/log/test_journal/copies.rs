@@ -90,9 +90,9 @@ fn a_log_that_has_lost_its_id_is_complete_or_suspect() {
     for number in (2..90).step_by(3) {
         let (mut machine, _, later) = history(number);
         let expected = start_on(&mut machine, disk_with(later.only(|_| true)), "with its id");
-        let folder = partition(0).to_string();
+        let subdir = partition(0).to_string();
         let is_own_id =
-            |path: &Path| is_id(path) && path.parent().is_some_and(|dir| dir.ends_with(&folder));
+            |path: &Path| is_id(path) && path.parent().is_some_and(|dir| dir.ends_with(&subdir));
         machine.disk = disk_with(later.only(|path| !is_own_id(path)));
         let process = machine.start().expect("it starts");
         let log = &process.logs[0];

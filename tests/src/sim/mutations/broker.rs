@@ -11,7 +11,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "self.high_watermark",
     },
     Mutation {
-        description: "the folder of a new file is not synced",
+        description: "the directory of a new file is not synced",
         by: By::Broker,
         file: "storage/src/log/flush.rs",
         place: "«self.disk.sync_dir(&self.dir).map_err(opening_error(\"the sync of a directory\"))?;»",

@@ -288,10 +288,10 @@ async fn restart_victim_first(harness: &mut Harness, moment: Moment) -> Result<(
 /// Reads the files of the victim's replica and of its log dir.
 fn files(harness: &Harness, of: &TopicPartition) -> Result<Files> {
     let disk = harness.world.disk(VICTIM);
-    let folder = harness.folder(VICTIM, of)?;
+    let subdir = harness.subdir(VICTIM, of)?;
     let mut files = Files::new();
-    let journal = Some(folder.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
-    for dir in folder.ancestors().take(2).chain(journal.as_deref()) {
+    let journal = Some(subdir.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
+    for dir in subdir.ancestors().take(2).chain(journal.as_deref()) {
         for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
             let path = dir.join(entry.name);
             files.insert(path.clone(), read_file(&disk.any(), &path)?);

@@ -147,9 +147,9 @@ impl Harness {
     }
 
     /// Returns the directory of a replica.
-    pub(super) fn folder(&self, id: NodeId, of: &TopicPartition) -> Result<PathBuf> {
-        let mut folders = self.world.shape.dirs().map(|dir| dir.join(of.to_string()));
-        folders.find(|folder| self.world.disk(id).list(folder).is_ok()).context("no directory")
+    pub(super) fn subdir(&self, id: NodeId, of: &TopicPartition) -> Result<PathBuf> {
+        let mut subdirs = self.world.shape.dirs().map(|dir| dir.join(of.to_string()));
+        subdirs.find(|subdir| self.world.disk(id).list(subdir).is_ok()).context("no directory")
     }
 
     /// Waits until the state of a partition meets a condition.

@@ -155,7 +155,7 @@ async fn committed(harness: &Harness, of: &TopicPartition) -> Result<Option<Offs
 }
 
 /// Returns the directories of a node that the topic has had, in the trash or not.
-fn folders(harness: &Harness, id: NodeId) -> Vec<PathBuf> {
+fn subdirs(harness: &Harness, id: NodeId) -> Vec<PathBuf> {
     let list = |dir: PathBuf| {
         harness
             .world
@@ -224,12 +224,12 @@ async fn damaged_leader(
     delete(harness).await?;
     harness.crash_all(Crash::Killed);
     let dirs = Vec::from_iter(harness.world.shape.dirs());
-    let damaged = folders(harness, LEADER);
+    let damaged = subdirs(harness, LEADER);
     let leader = harness.node(LEADER);
     if is_restored {
         dirs.iter().for_each(|dir| leader.disk.restore(dir, leader.backup(dir).as_ref()))
     } else {
-        damaged.iter().for_each(|folder| leader.disk.restore(folder, None))
+        damaged.iter().for_each(|subdir| leader.disk.restore(subdir, None))
     }
     harness.start_stopped().await?;
     // The others take longer to bring their copies back than an unverified replica waits for them.
@@ -248,8 +248,8 @@ async fn no_copy(harness: &mut Harness, original: &Original) -> Result<()> {
     delete(harness).await?;
     harness.crash_all(Crash::Killed);
     for id in harness.world.shape.brokers() {
-        for folder in folders(harness, id).iter() {
-            harness.world.disk(id).restore(folder, None);
+        for subdir in subdirs(harness, id).iter() {
+            harness.world.disk(id).restore(subdir, None);
         }
     }
     harness.start_stopped().await?;
@@ -299,7 +299,7 @@ async fn grace_period_ends(harness: &mut Harness, original: &Original) -> Result
     ensure!(harness.admin().deleted_topics().await?.len() == 1, "the topic is purged early");
     harness.node(LEADER).set_clock(0);
     let limit = Instant::now() + 15 * TIMEOUT;
-    while harness.world.shape.brokers().into_iter().any(|id| !folders(harness, id).is_empty()) {
+    while harness.world.shape.brokers().into_iter().any(|id| !subdirs(harness, id).is_empty()) {
         ensure!(Instant::now() < limit, "files remain");
         sleep(PROMPTLY).await;
     }

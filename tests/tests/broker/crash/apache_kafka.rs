@@ -9,8 +9,8 @@ use std::path::Path;
 const DIRS: [&str; 4] = ["3.9.1-formatted", "3.9.1-stopped", "4.4.0-formatted", "4.4.0-stopped"];
 
 pub(super) fn copy(from: &Path, to: &Path) {
-    fs::create_dir(to).expect("a folder for the copy");
-    for entry in fs::read_dir(from).expect("the folder").flatten() {
+    fs::create_dir(to).expect("a directory for the copy");
+    for entry in fs::read_dir(from).expect("the directory").flatten() {
         let from = entry.path();
         let to = to.join(entry.file_name());
         if from.is_dir() {

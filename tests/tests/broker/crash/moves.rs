@@ -49,7 +49,7 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
     let of = partition(&topic.expect("a topic"), 0);
     disks.await_only_in(&of, 1).await;
     assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, None);
-    assert_eq!(disks.folders(&of).len(), 2);
+    assert_eq!(disks.subdirs(&of).len(), 2);
     disks
         .admin()
         .delete_topics(std::slice::from_ref(&of.topic))
@@ -57,7 +57,7 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
         .expect("the topic is deleted");
     let is_trash = |path: &std::path::PathBuf| path.to_string_lossy().ends_with("-trash");
     let is_gone =
-        || (disks.folders(&of).len() <= 1 && disks.folders(&of).iter().all(is_trash)).then_some(());
+        || (disks.subdirs(&of).len() <= 1 && disks.subdirs(&of).iter().all(is_trash)).then_some(());
     wait::until("the copy to be removed, and the replica to be in the trash", LIMIT, is_gone)
         .expect("in time");
 }
@@ -71,7 +71,7 @@ async fn an_unfinished_copy_never_replaces_an_original_that_was_lost() {
     disks.broker.restart().expect("the broker starts");
     let output = disks.broker.child().output();
     assert!(output.contains("records of these replicas are missing"), "{output}");
-    assert!(disks.folders(&of).iter().any(|path| path.to_string_lossy().ends_with("-stray")));
+    assert!(disks.subdirs(&of).iter().any(|path| path.to_string_lossy().ends_with("-stray")));
 }
 
 #[tokio::test]

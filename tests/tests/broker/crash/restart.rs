@@ -104,8 +104,8 @@ async fn the_partitions_of_a_new_topic_are_spread_over_the_log_dirs() {
     let client = TestClient::to(broker.address());
     client.create(NewTopic::new("spread").partitions(6)).await.expect("the topic");
     let partitions = |log_dir: &String| {
-        let folders = fs::read_dir(log_dir).expect("the directory").flatten();
-        let names = folders.map(|folder| folder.file_name());
+        let subdirs = fs::read_dir(log_dir).expect("the directory").flatten();
+        let names = subdirs.map(|subdir| subdir.file_name());
         names.filter(|name| name.to_string_lossy().starts_with("spread-")).count()
     };
     assert_eq!(dirs.each_ref().map(partitions), [2, 2, 2]);

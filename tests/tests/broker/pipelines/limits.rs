@@ -133,9 +133,9 @@ async fn spare_space_is_freed_when_it_exceeds_the_storage_quota() {
     pipeline.run("topic alter logs -c retention.ms=1d");
     pipeline.write("logs", 1, 1).await;
     pipeline.run("quota set --topic logs --storage 50KB");
-    let folder = pipeline.0.properties().log_dir().join("logs-0");
+    let subdir = pipeline.0.properties().log_dir().join("logs-0");
     let is_freed = || {
-        let files = std::fs::read_dir(&folder).expect("the partition").flatten();
+        let files = std::fs::read_dir(&subdir).expect("the partition").flatten();
         let bytes: u64 = files.flat_map(|file| file.metadata()).map(|file| file.len()).sum();
         (bytes < 50_000).then_some(())
     };

@@ -75,7 +75,7 @@ async fn a_purge_leaves_no_file_and_protection_refuses_every_deletion() {
     assert_has(&pipeline.fail("topic purge b"), "--yes");
     pipeline.run("topic purge b -y");
     let is_gone =
-        || (pipeline.folders("a-").is_empty() && pipeline.folders("b-").is_empty()).then_some(());
+        || (pipeline.subdirs("a-").is_empty() && pipeline.subdirs("b-").is_empty()).then_some(());
     wait::until("the files to go", LIMIT, is_gone).expect("no file remains");
 }
 
@@ -154,8 +154,8 @@ async fn an_earlier_copy_of_a_log_dir_does_not_displace_a_deleted_or_renamed_top
     wait::until("the trash", LIMIT, || (!log_dir.join("deleted-0").exists()).then_some(()))
         .expect("the log has moved");
     pipeline.0.stop().expect("a clean shutdown");
-    for folder in ["deleted-0", "renamed-0"] {
-        copy(&backup.path().join(folder), &log_dir);
+    for subdir in ["deleted-0", "renamed-0"] {
+        copy(&backup.path().join(subdir), &log_dir);
     }
     pipeline.0.restart().expect("it starts again");
 

@@ -64,7 +64,7 @@ fn a_crash_brings_back_no_copy_of_an_erased_record() {
     });
     write_and_erase(&pipeline);
     // A broker that misses a purge sets the directory aside.
-    let is_purged = || ["deleted-", "purged-"].iter().all(|it| pipeline.folders(it).is_empty());
+    let is_purged = || ["deleted-", "purged-"].iter().all(|it| pipeline.subdirs(it).is_empty());
     wait::until("the purge", ERASED_MAX, || is_purged().then_some(())).expect("in time");
     pipeline.0.kill();
     pipeline.0.restart().expect("it starts again");

@@ -38,9 +38,9 @@ fn a_broker_that_has_missed_a_purge_erases_its_copy() {
     run("topic delete secret --purge -y");
     cluster.brokers[2].restart().expect("it starts again");
     let is_gone = || {
-        let folders =
+        let subdirs =
             std::fs::read_dir(cluster.brokers[2].properties().log_dir()).expect("the log dir");
-        folders
+        subdirs
             .flatten()
             .all(|it| !it.file_name().to_string_lossy().starts_with("secret-"))
             .then_some(())
@@ -67,19 +67,19 @@ fn a_copy_that_was_shortened_in_the_trash_does_not_lead() {
     }
     run("topic delete -r m.* -y");
     let in_trash = || {
-        let folders = std::fs::read_dir(cluster.brokers[0].properties().log_dir())
+        let subdirs = std::fs::read_dir(cluster.brokers[0].properties().log_dir())
             .expect("the log dir")
             .flatten();
-        let folders: Vec<_> = folders
+        let subdirs: Vec<_> = subdirs
             .map(|it| it.path())
             .filter(|it| it.to_string_lossy().ends_with("-trash"))
             .collect();
-        (folders.len() == 3 * topics.len()).then_some(folders)
+        (subdirs.len() == 3 * topics.len()).then_some(subdirs)
     };
-    for folder in wait::until("the trash", LIMIT, in_trash).expect("in time") {
+    for subdir in wait::until("the trash", LIMIT, in_trash).expect("in time") {
         let segment = std::fs::File::options()
             .write(true)
-            .open(folder.join("00000000000000000000.log"))
+            .open(subdir.join("00000000000000000000.log"))
             .expect("a segment");
         segment.set_len(segment.metadata().expect("its size").len() / 2).expect("it is shortened");
     }

@@ -116,8 +116,8 @@ async fn a_replica_whose_new_directory_was_deleted_does_not_become_leader() {
     write(&client, &topic, 1, 0..100).await;
     leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
-    let folder = cluster.brokers[1].properties().log_dir().join("logs-0");
-    fs::remove_dir_all(folder).expect("remove the partition's folder");
+    let subdir = cluster.brokers[1].properties().log_dir().join("logs-0");
+    fs::remove_dir_all(subdir).expect("remove the partition's directory");
     restart_both(&mut cluster, &client, &topic).await;
     assert_eq!(count(&client, &topic, 1).await, 100);
 }
@@ -140,8 +140,8 @@ async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
     let is_deleted = || (!second.exists()).then_some(());
     wait::until("the old replica to go", LIMIT, is_deleted).expect("in time");
     cluster.brokers[1].kill();
-    let folder = cluster.brokers[1].properties().log_dir().join("logs-0");
-    fs::remove_dir_all(folder).expect("remove the partition's folder");
+    let subdir = cluster.brokers[1].properties().log_dir().join("logs-0");
+    fs::remove_dir_all(subdir).expect("remove the partition's directory");
     cluster.brokers[1].restart().expect("the broker restarts");
     cluster.brokers[2].restart().expect("the broker restarts");
     until(&client, &topic, |leader, isr| leader.is_some() && !isr.contains(&NodeId(1))).await;

@@ -71,8 +71,8 @@ impl Image {
             return Err(format!("topic {} has no partitions", topic.name));
         }
         topic.numbered().try_for_each(|(index, partition)| {
-            let wrong = self.violation(partition);
-            wrong.map_or(Ok(()), |what| {
+            let violation = self.violation(partition);
+            violation.map_or(Ok(()), |what| {
                 Err(format!("{}-{index}: {what}: {partition:?}", topic.name))
             })
         })
@@ -86,8 +86,8 @@ impl Image {
         if !partition.isr.iter().all(|id| distinct.contains(id)) {
             return Some("the ISR contains a broker that is not a replica");
         }
-        let is_beside = |id| distinct.contains(id) && !partition.isr.contains(id);
-        if !partition.eligible.iter().all(is_beside) {
+        let is_out_of_sync_replica = |id| distinct.contains(id) && !partition.isr.contains(id);
+        if !partition.eligible.iter().all(is_out_of_sync_replica) {
             return Some("an eligible leader replica is in sync or not a replica");
         }
         let follows =

@@ -155,8 +155,8 @@ impl Quotas {
     /// Returns a prefix whose number of partitions differs from a scan of the topics.
     pub(super) fn miscounted(&self, topics: &Topics) -> Option<&Arc<str>> {
         let mut prefixes = self.prefixes.iter();
-        let wrong = prefixes.find(|(prefix, it)| self.partitions.of(it) != scan(topics, prefix));
-        wrong.map(|(prefix, _)| prefix)
+        let mismatch = prefixes.find(|(prefix, it)| self.partitions.of(it) != scan(topics, prefix));
+        mismatch.map(|(prefix, _)| prefix)
     }
 
     fn get(&self, key: QuotaKey, entity: &QuotaEntity) -> Option<Quota> {

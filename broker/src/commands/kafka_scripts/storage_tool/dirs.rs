@@ -51,11 +51,13 @@ fn all(config: &BrokerConfig) -> Vec<PathBuf> {
 /// Returns the identity of a dir, or `None` if it is not formatted.
 fn identity(dir: &Path) -> Result<Option<Identity>, JavaException> {
     let path = dir.join(FILE_NAME);
-    let wrong = |error: String| runtime(format!("{}: {error}", path.display()));
+    let to_failure = |error: String| runtime(format!("{}: {error}", path.display()));
     match std::fs::read(&path) {
-        Ok(bytes) => Identity::parse(&bytes).map(Some).map_err(|error| wrong(error.to_string())),
+        Ok(bytes) => {
+            Identity::parse(&bytes).map(Some).map_err(|error| to_failure(error.to_string()))
+        }
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(wrong(error.to_string())),
+        Err(error) => Err(to_failure(error.to_string())),
     }
 }
 

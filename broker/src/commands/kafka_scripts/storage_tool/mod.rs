@@ -63,12 +63,13 @@ fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, JavaEx
     if !Path::new(&file).exists() {
         return Err(JavaException::new("java.nio.file.NoSuchFileException", file));
     }
-    let wrong = |error: config::ConfigError| {
+    let to_failure = |error: config::ConfigError| {
         JavaException::new("org.apache.kafka.common.config.ConfigException", error.to_string())
     };
     // Kafka ignores unknown keys.
-    let sources = Sources::of_process(Some(Path::new(&file)), Vec::new(), true).map_err(wrong)?;
-    let (settings, _) = load(&sources).into_settings().map_err(wrong)?;
+    let sources =
+        Sources::of_process(Some(Path::new(&file)), Vec::new(), true).map_err(to_failure)?;
+    let (settings, _) = load(&sources).into_settings().map_err(to_failure)?;
     Ok(settings.broker().clone())
 }
 

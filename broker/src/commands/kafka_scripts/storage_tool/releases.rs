@@ -38,13 +38,13 @@ pub(super) fn mapping(name: &str) -> Result<Vec<String>, JavaException> {
 
 /// Parses `feature=level`.
 pub(super) fn name_and_level(text: &str) -> Result<(&str, i16), JavaException> {
-    let wrong = || {
+    let to_failure = || {
         terse(format!(
             "Invalid feature format: {text}. Expected format: 'feature=version' (e.g. 'group.version=1')"
         ))
     };
-    let (name, level) = text.split_once('=').ok_or_else(wrong)?;
-    Ok((name.trim(), level.trim().parse().map_err(|_| wrong())?))
+    let (name, level) = text.split_once('=').ok_or_else(to_failure)?;
+    Ok((name.trim(), level.trim().parse().map_err(|_| to_failure())?))
 }
 
 /// Returns the output of `feature-dependencies` for one `feature=level`.

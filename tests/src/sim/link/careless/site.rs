@@ -8,7 +8,7 @@ use client::{Cluster, ErrorCode};
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::impersonation::Impersonation;
-use storage::disk::FolderCopy;
+use storage::disk::DirCopy;
 
 use super::TOPICS;
 use crate::sim::process::{Crash, Process};
@@ -29,7 +29,7 @@ pub(super) struct Site {
     pub(super) is_secured: bool,
     /// The producer that stays connected, however rarely it writes.
     pub(super) quiet: Option<Producer>,
-    backup: Option<FolderCopy>,
+    backup: Option<DirCopy>,
     clients: u32,
 }
 

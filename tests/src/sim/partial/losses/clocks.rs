@@ -76,12 +76,12 @@ fn set_clock(harness: &mut Harness, id: NodeId, error: i64) {
 fn change_file_times(harness: &mut Harness, id: NodeId) -> Result<()> {
     let disk = harness.world.disk(id).clone();
     let dir = log_dir(harness);
-    let folders = disk.list(&dir)?.into_iter();
-    for folder in folders.filter(|entry| entry.is_dir && !entry.name.starts_with(UNDATED)) {
-        let folder = dir.join(folder.name);
-        for file in disk.list(&folder)?.into_iter().filter(|entry| !entry.is_dir) {
+    let subdirs = disk.list(&dir)?.into_iter();
+    for subdir in subdirs.filter(|entry| entry.is_dir && !entry.name.starts_with(UNDATED)) {
+        let subdir = dir.join(subdir.name);
+        for file in disk.list(&subdir)?.into_iter().filter(|entry| !entry.is_dir) {
             let time = harness.world.date().get() + DAY_MS * harness.rng.random_range(-30..30);
-            disk.open(&folder.join(file.name), OpenMode::Write)?.set_modified(TimestampMs(time))?;
+            disk.open(&subdir.join(file.name), OpenMode::Write)?.set_modified(TimestampMs(time))?;
         }
     }
     Ok(())

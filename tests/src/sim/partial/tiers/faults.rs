@@ -164,8 +164,8 @@ async fn lose_replicas(scenario: &mut Scenario<'_>, keeps_stray: bool) -> Result
     )?;
     scenario.harness.crash_all(Crash::Killed);
     for id in scenario.harness.world.shape.brokers().into_iter().filter(|id| Some(*id) != stray) {
-        if let Ok(folder) = scenario.harness.folder(id, &model.of) {
-            scenario.harness.world.disk(id).restore(&folder, None);
+        if let Ok(subdir) = scenario.harness.subdir(id, &model.of) {
+            scenario.harness.world.disk(id).restore(&subdir, None);
         }
     }
     // The last acknowledgements are still on their way.

@@ -1,11 +1,11 @@
-//! Tests that the checks detect state machines that break the laws, with at least one faulty state
-//! machine per law.
+//! Tests that the checks detect state machines that break the properties, with at least one faulty
+//! state machine per property.
 
 use sapwood_engine::machine::Out;
 
 use super::*;
 
-/// A machine that counts. Each bug breaks one law.
+/// A machine that counts. Each bug breaks one property.
 #[derive(Default)]
 struct Counter {
     bug: Bug,
@@ -90,18 +90,18 @@ impl Subject for Counting {
     }
 }
 
-fn check_laws(bug: Bug) -> Result<(), Violation> {
+fn check_properties(bug: Bug) -> Result<(), Violation> {
     let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
     hold(&Counting(bug), &steps)
 }
 
 #[test]
 fn a_correct_machine_passes() {
-    assert_eq!(check_laws(Bug::None), Ok(()));
+    assert_eq!(check_properties(Bug::None), Ok(()));
 }
 
 #[test]
-fn each_flaw_is_detected() {
+fn each_bug_is_detected() {
     for (bug, word) in [
         (Bug::HandleChangesState, "handle has changed hard state"),
         (Bug::RecordsLess, "replay"),
@@ -109,7 +109,7 @@ fn each_flaw_is_detected() {
         (Bug::NeedsSoft, "soft state is lost"),
         (Bug::TicksForever, "forever"),
     ] {
-        let error = check_laws(bug).expect_err(word);
+        let error = check_properties(bug).expect_err(word);
         assert!(error.contains(word), "{error}");
     }
 }

@@ -1,5 +1,5 @@
-//! Consumer protocol groups obey the state machine laws. Also, no partition has two readers, and in
-//! a stable group each partition has one.
+//! Consumer protocol groups have the state machine properties. Also, no partition has two readers,
+//! and in a stable group each partition has one.
 //!
 //! The clients remember their assignments. They revoke partitions late, lose replies, fall silent,
 //! leave and come back. Meanwhile topics are created, extended and deleted, some brokers see these
@@ -515,7 +515,7 @@ fn the_generated_plans_cover_every_error() {
     for _ in 0..200 {
         let mut run = Run::begin();
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
-        run.play(&plan).expect("the laws hold");
+        run.play(&plan).expect("the properties hold");
         for (_, output) in &run.host.outputs {
             match &output.reply {
                 Reply::ConsumerHeartbeat(Err(refused)) => drop(seen.insert(refused.code.name())),
@@ -574,7 +574,7 @@ proptest! {
     }
 
     #[test]
-    fn the_coordinator_obeys_the_four_laws(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in moves()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
         hold(&Groups, &run.steps).map_err(TestCaseError::fail)?;

@@ -1,4 +1,4 @@
-//! The group coordinator obeys the state machine laws. In addition, every request is either
+//! The group coordinator has the state machine properties. In addition, every request is either
 //! answered once or still waiting (parked), and a compacted log rebuilds the same state as the full
 //! log.
 //!
@@ -17,7 +17,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, To
 use sapwood_engine::group::*;
 use sapwood_engine::machine::{BatchKind, Producer, Release, Ticket};
 
-use super::{Step, Subject, TestHost, Violation, hold, played, replayed};
+use super::{Step, Subject, TestHost, Violation, hold, replayed, run_steps};
 
 /// The coordinator, with limits low enough for a short run to reach them.
 struct Groups(GroupConfig);
@@ -324,7 +324,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_coordinator_obeys_the_four_laws(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         hold(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -334,7 +334,7 @@ proptest! {
     fn every_request_is_answered_once_or_parked(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let mut open: BTreeSet<_> = steps.iter().filter_map(|step| step.input.ticket()).collect();
         for (_, output) in &host.outputs {
             prop_assert!(open.remove(&output.ticket), "{:?} was answered twice", output.ticket);
@@ -350,7 +350,7 @@ proptest! {
     fn every_parked_request_is_answered_eventually(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let mut host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let mut host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         host.wait(Duration::from_secs(600)).map_err(TestCaseError::fail)?;
         prop_assert_eq!(host.machine.parked().count(), 0);
         let has_members = host.machine.stored().groups().any(|(_, group)| group.has_members());
@@ -361,7 +361,7 @@ proptest! {
     fn a_compacted_log_restores_the_same_state(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let rebuilt = replayed(&subject, &compacted(&host.log));
         let groups = |machine: &Coordinator| {
             let groups = machine.stored().groups();
@@ -374,7 +374,7 @@ proptest! {
     fn every_record_survives_encoding_and_decoding(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        for record in played(&subject, &steps).map_err(TestCaseError::fail)?.log {
+        for record in run_steps(&subject, &steps).map_err(TestCaseError::fail)?.log {
             // A record's batch, not the record itself, says whether it is transactional or a
             // marker.
             if record.batch_kind() != BatchKind::Plain {
@@ -392,7 +392,7 @@ proptest! {
     fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        for (release, output) in played(&subject, &steps).map_err(TestCaseError::fail)?.outputs {
+        for (release, output) in run_steps(&subject, &steps).map_err(TestCaseError::fail)?.outputs {
             let is_harmless = match &output.reply {
                 Reply::JoinGroup(reply) => !reply.error.is_none(),
                 Reply::SyncGroup(reply) => !reply.error.is_none(),
@@ -409,7 +409,7 @@ proptest! {
 }
 
 /// Checks that the generated plans cover every state and record type. Otherwise a changed generator
-/// could make the laws hold vacuously.
+/// could make the properties hold vacuously.
 #[test]
 fn the_generated_plans_cover_every_state_and_record_type() {
     use proptest::strategy::ValueTree;
@@ -419,8 +419,8 @@ fn the_generated_plans_cover_every_state_and_record_type() {
     let mut seen = BTreeSet::new();
     for _ in 0..200 {
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
-        let steps = run(&subject, &plan).expect("the laws hold");
-        let host = played(&subject, &steps).expect("the laws hold");
+        let steps = run(&subject, &plan).expect("the properties hold");
+        let host = run_steps(&subject, &steps).expect("the properties hold");
         for (_, output) in &host.outputs {
             match &output.reply {
                 Reply::DescribeGroup(group) => drop(seen.insert(group.state.name())),

@@ -1,9 +1,9 @@
-//! The four laws of a state machine, as tests for any [`Machine`].
+//! The four properties of a state machine, as tests for any [`Machine`].
 //!
 //! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs,
 //! usually from a generator, and [`hold`] feeds them to the machine as its host in the broker
 //! would: it delivers each tick on time, and applies each record as soon as it is emitted.
-//! [`sapwood_engine::machine`] defines the laws.
+//! [`sapwood_engine::machine`] defines the properties.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -16,7 +16,7 @@ mod controller;
 mod group;
 mod txn;
 
-/// A state machine under test, with the operations that the laws need.
+/// A state machine under test, with the operations that the properties need.
 pub(crate) trait Subject {
     /// The machine.
     type Machine: Machine<Input: Clone, Output: Debug + PartialEq>;
@@ -48,7 +48,7 @@ pub(crate) struct Step<I> {
 /// The time at which every run starts.
 const START: TimestampMs = TimestampMs(1_700_000_000_000);
 
-/// A description of a broken law.
+/// A description of a broken property.
 pub(crate) type Violation = String;
 
 /// All outputs, in order.
@@ -157,7 +157,7 @@ pub(crate) fn replayed<S: Subject>(
 }
 
 /// Plays the steps from the start.
-pub(crate) fn played<'a, S: Subject>(
+pub(crate) fn run_steps<'a, S: Subject>(
     subject: &'a S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<TestHost<'a, S>, Violation> {
@@ -166,15 +166,15 @@ pub(crate) fn played<'a, S: Subject>(
     Ok(host)
 }
 
-/// Checks all four laws for one run.
+/// Checks all four properties for one run.
 pub(crate) fn hold<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
     replay(subject, steps)?;
-    silence(subject, steps)?;
+    pure_apply(subject, steps)?;
     determinism(subject, steps)?;
-    forgetting(subject, steps)
+    recovery(subject, steps)
 }
 
 /// Checks that the hard state rebuilt from the records equals the live hard state, and that
@@ -183,7 +183,7 @@ pub(crate) fn replay<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    let host = played(subject, steps)?;
+    let host = run_steps(subject, steps)?;
     same_hard_state(&host)
 }
 
@@ -199,11 +199,11 @@ fn same_hard_state<S: Subject>(host: &TestHost<'_, S>) -> Result<(), Violation> 
 
 /// Checks that applying a record cannot fail: the machine applies the log from its start, and must
 /// be valid after every record. The signature of `apply` already ensures that it emits nothing.
-pub(crate) fn silence<S: Subject>(
+pub(crate) fn pure_apply<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    let log = played(subject, steps)?.log;
+    let log = run_steps(subject, steps)?.log;
     let mut machine = subject.fresh();
     for record in &log {
         machine.apply(record);
@@ -217,8 +217,8 @@ pub(crate) fn determinism<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    let one = played(subject, steps)?;
-    let two = played(subject, steps)?;
+    let one = run_steps(subject, steps)?;
+    let two = run_steps(subject, steps)?;
     if one.log != two.log {
         return Err(format!("determinism: records {:#?}\nand {:#?}", one.log, two.log));
     }
@@ -230,13 +230,13 @@ pub(crate) fn determinism<S: Subject>(
 
 /// Checks that a machine rebuilt from its records, without soft state, is still valid. The rest of
 /// the run then uses the rebuilt machine.
-pub(crate) fn forgetting<S: Subject>(
+pub(crate) fn recovery<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
     for cut in [steps.len() / 3, steps.len() / 2, steps.len() * 4 / 5] {
         let (before, after) = steps.split_at(cut);
-        let mut host = played(subject, before)?;
+        let mut host = run_steps(subject, before)?;
         host.forget()?;
         after.iter().try_for_each(|step| host.step(step))?;
         same_hard_state(&host)?;

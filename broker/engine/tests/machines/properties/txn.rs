@@ -1,5 +1,5 @@
-//! The transaction coordinator obeys the state machine laws. In addition, no two clients get the
-//! same producer id and epoch, and a transaction's outcome is final.
+//! The transaction coordinator has the state machine properties. In addition, no two clients get
+//! the same producer id and epoch, and a transaction's outcome is final.
 //!
 //! As with groups, the generator draws a plan of small numbers, and clients that remember their
 //! producer ids turn it into requests. The transaction markers that the coordinator requests are
@@ -15,7 +15,7 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicP
 use sapwood_engine::machine::{Machine, Release, Ticket};
 use sapwood_engine::txn::*;
 
-use super::{START, Step, Subject, TestHost, Violation, hold, played, replayed};
+use super::{START, Step, Subject, TestHost, Violation, hold, replayed, run_steps};
 
 /// The coordinator, with limits low enough for a short run to reach them. One of the producer ids
 /// has few epochs left.
@@ -180,7 +180,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_coordinator_obeys_the_four_laws(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         hold(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -190,7 +190,7 @@ proptest! {
     fn every_request_is_answered_once_in_time(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let mut host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let mut host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         host.wait(Duration::from_secs(20)).map_err(TestCaseError::fail)?;
         let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, _) => Some(*ticket),
@@ -215,7 +215,7 @@ proptest! {
     fn new_producers_fence_old_ones_and_outcomes_are_final(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let mut last = BTreeMap::new();
         let mut before = BTreeMap::new();
         for Record { id, value } in &host.log {
@@ -251,7 +251,7 @@ proptest! {
     fn no_two_clients_get_the_same_producer_id_and_epoch(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let sent = plan.iter().zip(&steps).filter_map(|(of, step)| match &step.input {
             Input::Request(ticket, _) => Some((*ticket, of.client)),
             Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
@@ -292,7 +292,7 @@ proptest! {
     fn a_transaction_has_the_outcome_that_its_producer_was_told(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let requests = steps.iter().filter_map(|step| match &step.input {
             Input::Request(ticket, Request::EndTransaction(request)) => Some((*ticket, request)),
             _ => None,
@@ -314,7 +314,7 @@ proptest! {
     fn a_compacted_log_restores_the_same_state(plan in moves()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        let host = played(&subject, &steps).map_err(TestCaseError::fail)?;
+        let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
         let keyed = host.log.iter().map(|record| (record.encode().key, record.clone()));
         let last: BTreeMap<_, _> = keyed.collect();
         let compacted: Vec<_> = last.into_values().collect();
@@ -333,8 +333,8 @@ fn the_generated_plans_cover_every_state_and_error() {
     let mut seen = BTreeSet::new();
     for _ in 0..300 {
         let plan = moves().new_tree(&mut runner).expect("a plan").current();
-        let steps = run(&subject, &plan).expect("the laws hold");
-        let host = played(&subject, &steps).expect("the laws hold");
+        let steps = run(&subject, &plan).expect("the properties hold");
+        let host = run_steps(&subject, &steps).expect("the properties hold");
         for record in &host.log {
             seen.insert(record.value.as_ref().map_or("forgotten", |value| value.state.name()));
         }

@@ -1,5 +1,5 @@
-//! The controller obeys the state machine laws, and its state is the same when it is rebuilt from
-//! the encoded log or from a snapshot.
+//! The controller has the state machine properties, and its state is the same when it is rebuilt
+//! from the encoded log or from a snapshot.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use sapwood_engine::metadata::backup::Backup;
 use sapwood_engine::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, framing};
 use uuid::Uuid;
 
-use super::{Step, Subject, TestHost, hold, played};
+use super::{Step, Subject, TestHost, hold, run_steps};
 
 /// The controller with short sessions, starting with an empty cluster.
 struct Controllers;
@@ -148,7 +148,7 @@ fn steps() -> impl Strategy<Value = Vec<Step<Input>>> {
 
 proptest! {
     #[test]
-    fn the_controller_obeys_the_four_laws(steps in steps()) {
+    fn the_controller_has_the_four_properties(steps in steps()) {
         prop_assert_eq!(hold(&Controllers, &steps), Ok(()));
     }
 
@@ -163,7 +163,7 @@ proptest! {
 
     #[test]
     fn encoded_logs_and_snapshots_restore_the_same_image(steps in steps()) {
-        let host = played(&Controllers, &steps).expect("the laws hold");
+        let host = run_steps(&Controllers, &steps).expect("the properties hold");
         let image = host.machine.image();
         let mut bytes = Vec::new();
         framing::encode(&host.log, MetadataVersion::FIRST, &mut bytes);
