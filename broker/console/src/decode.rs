@@ -28,7 +28,7 @@ const COPIES: usize = 3;
 const DECODE_TIME: Duration = Duration::from_secs(1);
 /// The time for which a page waits for the schemas of its records.
 const LOOKUP_TIME: Duration = Duration::from_secs(1);
-/// The remark on a value that is JSON as it is.
+/// The format label of a value that is plain JSON.
 const JSON: &str = "JSON";
 
 /// The name of the registered schema that has decoded a value, or the reason why it could not.
@@ -69,7 +69,7 @@ pub(crate) struct DisplayRecord {
     pub(crate) key: Option<String>,
     pub(crate) value: Option<String>,
     /// The format in which the value is shown, or the reason why it is not in the chosen one.
-    pub(crate) remark: String,
+    pub(crate) format_label: String,
     /// True if the value is shown as the JSON that filters see.
     pub(crate) has_fields: bool,
     pub(crate) headers: Vec<(String, Option<String>)>,
@@ -138,16 +138,16 @@ impl Decoder {
             Some(origin) => plain.value.as_deref().map(|value| self.framed_value(value, origin)),
             None => record.value.as_deref().map(|value| self.value(value)),
         };
-        let (value, remark) = value.unzip();
+        let (value, format_label) = value.unzip();
         let short =
             |data: &[u8]| truncate(&readable(data, self.chars_max / 10), self.chars_max / 10);
         let headers = record.headers.iter().take(HEADERS_MAX);
         let headers =
             headers.map(|header| (short(&header.key), header.value.as_deref().map(short)));
         let key = plain.key.as_deref().map(|key| readable(key, self.chars_max));
-        let (key, value, remark) = match self.of_coordinator(record) {
+        let (key, value, format_label) = match self.of_coordinator(record) {
             Some((key, value)) => (Some(key), value, None),
-            None => (key, value, remark),
+            None => (key, value, format_label),
         };
         let column = |name: &String| {
             let texts = if Instant::now() > deadline {
@@ -169,8 +169,8 @@ impl Decoder {
             time: time(record.timestamp),
             key: key.map(|key| truncate(&key, self.chars_max)),
             value: value.map(|value| truncate(&value, self.chars_max)),
-            has_fields: is_registered || remark.as_deref() == Some(JSON),
-            remark: remark.unwrap_or_default(),
+            has_fields: is_registered || format_label.as_deref() == Some(JSON),
+            format_label: format_label.unwrap_or_default(),
             headers: headers.collect(),
             header_count: record.headers.len(),
             level: Level::of(plain.value.as_deref()),
@@ -197,7 +197,7 @@ impl Decoder {
         }
     }
 
-    /// Returns the text of a value, and a remark on its format.
+    /// Returns the text of a value, and the label of its format.
     fn value(&self, data: &[u8]) -> (String, String) {
         let chars = self.chars_max;
         let avro = |schema| {

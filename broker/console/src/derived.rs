@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use server::Broker;
+use server::telemetry::definitions::{SERVING_THREADS, THREADS_BUSY};
 use server::telemetry::foreign::{HANDLER_IDLE, NETWORK_IDLE, RAFT_APPENDS, REQUEST_TIMES};
-use server::telemetry::rows::{SERVING_THREADS, THREADS_BUSY};
 use server::telemetry::{Compat, Page, RecentSamples, quantile};
 use tokio::runtime::Handle;
 

@@ -7,12 +7,12 @@ use engine::group::GroupState;
 use engine::group::consumer::ConsumerGroupState;
 use protocol::extension::{Backlog, LagTrend};
 use server::coordinators::positions::{Group, Position};
+use server::telemetry::definitions::*;
 use server::telemetry::foreign::*;
-use server::telemetry::rows::*;
-use server::telemetry::{MetricRow, OTHERS, Page};
+use server::telemetry::{MetricDefinition, OTHERS, Page};
 
 /// The states of groups, and the JMX exporter's metric for each.
-const STATES: [(GroupState, &MetricRow); 5] = [
+const STATES: [(GroupState, &MetricDefinition); 5] = [
     (GroupState::Empty, &GROUPS_EMPTY),
     (GroupState::PreparingRebalance, &GROUPS_PREPARING),
     (GroupState::CompletingRebalance, &GROUPS_COMPLETING),
@@ -98,10 +98,10 @@ fn totals(groups: &[Group], page: &mut Page) {
         let count = groups.iter().filter(|group| group.kind == kind).count();
         page.sample(&GROUPS_BY_TYPE, &[kind], count as f64);
     }
-    for (state, row) in STATES {
+    for (state, definition) in STATES {
         let count = states.get(state.name()).copied().unwrap_or_default() as f64;
         page.sample(&GROUPS, &[state.name()], count);
-        page.sample(row, &[], count);
+        page.sample(definition, &[], count);
     }
     page.sample(&GROUPS_ALL, &[], groups.len() as f64);
 }
@@ -141,14 +141,14 @@ fn times(group: &Group, page: &mut Page) {
     }
     for backlog in &group.backlogs {
         let labels = [&*backlog.group, &*backlog.topic];
-        for (row, ms) in [
+        for (definition, ms) in [
             (&GROUP_LAG_SECONDS, backlog.age_ms.or(Some(0))),
             (&GROUP_STALLED, Some(backlog.stalled_ms)),
             (&GROUP_CATCH_UP, backlog.catch_up_ms),
             (&GROUP_EXPIRES, backlog.expires_ms),
         ] {
             if let Some(ms) = ms {
-                page.sample(row, &labels, ms as f64 / 1000.0);
+                page.sample(definition, &labels, ms as f64 / 1000.0);
             }
         }
         page.sample(&GROUP_DELETED_UNREAD, &labels, backlog.deleted_unread as f64);

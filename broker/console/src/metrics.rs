@@ -11,7 +11,7 @@ use protocol::impersonation::Impersonation;
 use server::Broker;
 use server::link;
 use server::scheduling::TenantLimiter;
-use server::telemetry::rows::*;
+use server::telemetry::definitions::*;
 use server::telemetry::{Compat, OTHERS, Page, PageLimits};
 use tokio::task::JoinError;
 

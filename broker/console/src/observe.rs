@@ -9,11 +9,11 @@ use protocol::ids::NodeId;
 use server::Broker;
 use server::logs::dirs::space::space;
 use server::peers::clock_check::Skew;
+use server::telemetry::definitions::*;
 use server::telemetry::foreign::*;
 use server::telemetry::queues::{
     SHARE_ARCHIVING, SHARE_BLOCKED, SHARE_HELD, SHARE_SESSIONS, SHARE_WAITING,
 };
-use server::telemetry::rows::*;
 use server::telemetry::{Page, observe_process};
 
 use super::condition::replicas_of;
@@ -83,10 +83,10 @@ fn queues(broker: &Broker, page: &mut Page) {
     sums.sort_by_key(|(_, sum)| Reverse(sum.iter().sum::<i64>()));
     sums.truncate(broker.config().telemetry.metrics_group_offsets_max);
     for ((group, topic), sum) in sums {
-        for (row, count) in
+        for (definition, count) in
             [&SHARE_HELD, &SHARE_WAITING, &SHARE_BLOCKED, &SHARE_ARCHIVING].into_iter().zip(sum)
         {
-            page.sample(row, &[&group, &topic], count as f64);
+            page.sample(definition, &[&group, &topic], count as f64);
         }
     }
 }

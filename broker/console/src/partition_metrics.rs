@@ -10,7 +10,7 @@ use engine::partition::{Offsets, Tier};
 use protocol::ids::{NodeId, TopicPartition};
 use server::Broker;
 use server::logs::hosted::HostedPartition;
-use server::telemetry::rows::*;
+use server::telemetry::definitions::*;
 use server::telemetry::{OTHERS, Page};
 
 use super::condition::replicas_of;
@@ -29,7 +29,7 @@ pub(crate) struct PartitionMetrics<'a> {
 struct State<'a> {
     known: Option<&'a Partition>,
     /// The number of its topic's partitions, if this broker reports it for the cluster.
-    reported_among: Option<usize>,
+    topic_partition_count: Option<usize>,
     replica: Option<Replica>,
 }
 
@@ -68,7 +68,7 @@ impl<'a> PartitionMetrics<'a> {
             let known =
                 image.partition(&hosted.id.topic, hosted.id.partition).map(|state| &**state);
             let Some(replica) = Replica::read(broker, hosted, known) else { continue };
-            let state = State { known, reported_among: None, replica: Some(replica) };
+            let state = State { known, topic_partition_count: None, replica: Some(replica) };
             states.insert(hosted.id.clone(), state);
         }
         let reporter = reporter(image);
@@ -78,7 +78,7 @@ impl<'a> PartitionMetrics<'a> {
                     let id = TopicPartition { topic: topic.name.clone(), partition: index };
                     let state = states.entry(id).or_default();
                     state.known = Some(&**partition);
-                    state.reported_among = Some(topic.partitions.len());
+                    state.topic_partition_count = Some(topic.partitions.len());
                 }
             }
         }
@@ -156,7 +156,7 @@ impl<'a> State<'a> {
 
     /// Returns whether it has each kind of problem, the worst first.
     fn problems(&self) -> [bool; 4] {
-        let reported = self.known.filter(|_| self.reported_among.is_some());
+        let reported = self.known.filter(|_| self.topic_partition_count.is_some());
         [
             self.replica.as_ref().is_some_and(|replica| replica.lost_records.is_some()),
             reported.is_some() && self.leadership().is_none(),
@@ -182,19 +182,19 @@ impl<'a> State<'a> {
             page.sample(&PARTITION_UNDER_MIN_ISR, &labels, f64::from(is_under));
             page.sample(&PARTITION_AT_MIN_ISR, &labels, f64::from(is_at));
         }
-        let Some((known, partitions)) = self.known.zip(self.reported_among) else { return };
+        let Some((known, partitions)) = self.known.zip(self.topic_partition_count) else { return };
         if id.partition.get() == 0 {
             page.sample(&TOPIC_PARTITIONS, &[&id.topic], partitions as f64);
         }
         let replicas = replicas_of(known);
-        for (row, value) in [
+        for (definition, value) in [
             (&PARTITION_LEADER, f64::from(replicas.leader.map_or(-1, NodeId::get))),
             (&PARTITION_LEADER_PREFERRED, f64::from(replicas.has_preferred_leader())),
             (&PARTITION_REPLICAS, replicas.assigned.len() as f64),
             (&PARTITION_IN_SYNC, replicas.in_sync.len() as f64),
             (&PARTITION_UNDER_REPLICATED, f64::from(replicas.is_under_replicated(|_| false))),
         ] {
-            page.sample(row, &labels, value);
+            page.sample(definition, &labels, value);
         }
     }
 }
@@ -235,13 +235,13 @@ impl Replica {
         if let Some(lost) = self.lost_records {
             page.sample(&PARTITION_LOST, labels, lost as f64);
         }
-        for (row, offset) in [
+        for (definition, offset) in [
             (&PARTITION_START, self.offsets.start),
             (&PARTITION_END, self.offsets.end),
             (&PARTITION_HIGH_WATERMARK, self.offsets.high_watermark),
             (&PARTITION_FLUSHED, self.offsets.durable),
         ] {
-            page.sample(row, labels, offset.get() as f64);
+            page.sample(definition, labels, offset.get() as f64);
         }
     }
 }

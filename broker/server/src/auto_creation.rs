@@ -22,7 +22,7 @@ const NAMED_MAX: usize = 10;
 /// Lets the controller choose the number of partitions (KIP-464).
 const DEFAULT: i32 = -1;
 
-/// Creates topics on this broker's own initiative, and waits until their partitions are open.
+/// Creates topics automatically, and waits until their partitions are open.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TopicCreator<'a> {
     node: &'a NodeContext,

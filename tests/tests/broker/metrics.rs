@@ -15,8 +15,8 @@ use sapwood_tests::process::{
 };
 use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
-use server::telemetry::MetricRow;
-use server::telemetry::rows;
+use server::telemetry::MetricDefinition;
+use server::telemetry::definitions;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -27,9 +27,9 @@ use tempfile::TempDir;
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// The names of a metric: its own, and its aliases.
-fn names(row: &MetricRow) -> impl Iterator<Item = &'static str> + use<> {
-    let name = row.name;
-    let aliases = row.aliases;
+fn names(definition: &MetricDefinition) -> impl Iterator<Item = &'static str> + use<> {
+    let name = definition.name;
+    let aliases = definition.aliases;
     [name].into_iter().chain(aliases.iter().map(|alias| alias.name))
 }
 
@@ -37,7 +37,7 @@ fn names(row: &MetricRow) -> impl Iterator<Item = &'static str> + use<> {
 async fn every_metric_is_on_the_metrics_page() {
     let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let samples = Samples::of(fixture.http).expect("the page");
-    let absent: Vec<&str> = rows::all()
+    let absent: Vec<&str> = definitions::all()
         .flat_map(names)
         .filter(|name| {
             ![AFTER_A_LOSS, WHILE_CATCHING_UP].contains(name)
@@ -324,7 +324,7 @@ async fn the_metrics_of_a_link_follow_it_through_the_loss_of_its_source_and_a_sw
 
 /// Covers the metrics that the other tests leave out because their brokers have no link.
 fn assert_every_link_metric_is_on(page: &Samples) {
-    let absent: Vec<&str> = rows::all()
+    let absent: Vec<&str> = definitions::all()
         .flat_map(names)
         .filter(|name| name.starts_with(OF_LINKS))
         .filter(|name| page.of_metric(name).next().is_none())

@@ -160,7 +160,7 @@ fn controllers(snapshot: &ClusterSnapshot) -> Markup {
                 td { (one.id) }
                 td { (part) @if snapshot.is_down(one.id) { " " (status_of(one.id)) } }
                 td.number { (behind(one, end)) }
-                td.number { (heard(one, quorum.leader)) }
+                td.number { (last_contact(one, quorum.leader)) }
             }
         }
     };
@@ -172,7 +172,7 @@ fn behind(one: &ReplicaInfo, end: i64) -> String {
     if at < 0 { "–".to_owned() } else { numbers::whole(end - at) }
 }
 
-fn heard(one: &ReplicaInfo, leader: Option<NodeId>) -> String {
+fn last_contact(one: &ReplicaInfo, leader: Option<NodeId>) -> String {
     match one.heard_ago() {
         _ if leader == Some(one.id) => "–".to_owned(),
         None => "–".to_owned(),

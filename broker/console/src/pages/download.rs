@@ -71,8 +71,8 @@ pub(super) async fn stream(
         let why = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
     }
-    // The format has no place for a remark, so the name of the file carries it.
-    let remark =
+    // The format has no place for a warning, so the name of the file carries it.
+    let suffix =
         if extents.held_back(&cluster_query).await > 0 { "-until-open-transaction" } else { "" };
     let mut ranges = extents.narrow(&cluster_query, &context.fields, &search).await?;
     // A log is read fastest from its start, and the file can then be written to another topic in
@@ -93,7 +93,7 @@ pub(super) async fn stream(
         let lines = Box::pin(download.next_chunk()).await?;
         io::Result::Ok(lines.map(|lines| (lines, download)))
     });
-    let disposition = format!("attachment; filename=\"{}{remark}.jsonl\"", topic.name);
+    let disposition = format!("attachment; filename=\"{}{suffix}.jsonl\"", topic.name);
     Ok((
         [
             (header::CONTENT_TYPE, "application/x-ndjson".into()),

@@ -58,7 +58,7 @@ fn parts(at: usize, counts: &Counts, top: u64) -> Markup {
         bottom -= height;
         (level, format!("M{at}.08 {bottom:.1}h.84v{height:.1}h-.84z"))
     });
-    html! { @for (level, outline) in stacked { path data-level=(level.name()) d=(outline) {} } }
+    html! { @for (level, path_data) in stacked { path data-level=(level.name()) d=(path_data) {} } }
 }
 
 fn in_words(counts: &Counts) -> String {

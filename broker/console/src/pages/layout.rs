@@ -68,7 +68,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
 
 /// Draws the icon of a menu entry.
 fn icon(path: &str) -> Markup {
-    let outline = match path {
+    let path_data = match path {
         "/" => "M4 4h7v9H4zM15 4h5v5h-5zM15 13h5v7h-5zM4 17h7v3H4z",
         "/topics" => "M12 3l9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5",
         "/groups" => {
@@ -85,7 +85,7 @@ fn icon(path: &str) -> Markup {
         "/metrics" => "M3 12h4l3-8 4 16 3-8h4",
         _ => "M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6z",
     };
-    html! { svg viewBox="0 0 24 24" aria-hidden="true" { path d=(outline) {} } }
+    html! { svg viewBox="0 0 24 24" aria-hidden="true" { path d=(path_data) {} } }
 }
 
 /// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and

@@ -69,7 +69,9 @@ fn row(record: &DisplayRecord, topic: &str, fields: &Fields, filter: &Filter) ->
                 div.notes {
                     @for (name, value) in &record.headers { span { (name) ": " (value.as_deref().unwrap_or("null")) } }
                     (more_headers(record))
-                    @if record.remark.starts_with("not ") { span.state.poor { (record.remark) } }
+                    @if record.format_label.starts_with("not ") {
+                        span.state.poor { (record.format_label) }
+                    }
                 }
             }
         }
@@ -89,7 +91,7 @@ pub(super) fn more_headers(record: &DisplayRecord) -> Markup {
 
 /// Renders the value of a record, with highlighting if it is shown as JSON.
 pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
-    let is_json = record.has_fields || record.remark.starts_with("Avro");
+    let is_json = record.has_fields || record.format_label.starts_with("Avro");
     match record.value.as_deref() {
         Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => marks::json(json, filter),
         Some(text) => marked(text, filter.value.marks(text)),

@@ -271,7 +271,7 @@ pub(super) async fn one(
         }
         h2 { "Key" }
         pre.command { (data(record.key.as_deref())) }
-        h2 { "Value " @if !record.remark.is_empty() { span.state { (record.remark) } } }
+        h2 { "Value " @if !record.format_label.is_empty() { span.state { (record.format_label) } } }
         pre.command { (value(&record, &Filter::default())) }
         @if !record.headers.is_empty() {
             h2 { "Headers" }

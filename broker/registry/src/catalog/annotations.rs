@@ -43,7 +43,7 @@ impl Metadata {
     }
 
     /// Returns whether both are equal, apart from the version's number.
-    pub(super) fn is_like(&self, other: &Self) -> bool {
+    pub(super) fn eq_ignoring_version(&self, other: &Self) -> bool {
         self.unnumbered_properties().eq(other.unnumbered_properties())
             && self.tags == other.tags
             && self.sensitive == other.sensitive

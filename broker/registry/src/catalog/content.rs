@@ -60,7 +60,7 @@ impl Content {
             [self, other].map(|content| content.metadata.as_deref().unwrap_or(&no_metadata));
         let [own_rules, other_rules] =
             [self, other].map(|content| content.rules.as_deref().unwrap_or(&no_rules));
-        own_metadata.is_like(other_metadata) && own_rules == other_rules
+        own_metadata.eq_ignoring_version(other_metadata) && own_rules == other_rules
     }
 
     /// Returns the memory that its metadata and its rules take.

@@ -106,7 +106,7 @@ fn extension_in(frame: &Bytes) -> Option<ApiKey> {
     let mut body = frame.clone();
     let head = header::decode_request_head(&mut body).ok()?;
     head.supported_key()?;
-    extensions::extension_in(EndpointType::Brokers, head.version, &body).map(|row| row.key)
+    extensions::extension_in(EndpointType::Brokers, head.version, &body).map(|entry| entry.key)
 }
 
 /// Returns the memory in bytes that a tenant must reserve for a request, given as a frame without
@@ -200,9 +200,9 @@ mod tests {
 
     #[test]
     fn every_api_that_describes_or_lists_is_a_query() {
-        let rows = served(EndpointType::Brokers).chain(extensions::APIS);
-        let bounded = rows.filter(|row| Growth::of(row.key) == Growth::Bounded);
-        let mut names: Vec<_> = bounded.map(|row| format!("{:?}", row.key)).collect();
+        let entries = served(EndpointType::Brokers).chain(extensions::APIS);
+        let bounded = entries.filter(|entry| Growth::of(entry.key) == Growth::Bounded);
+        let mut names: Vec<_> = bounded.map(|entry| format!("{:?}", entry.key)).collect();
         names.retain(|name| name.contains("Describe") || name.contains("List"));
         names.sort();
         // These have one result for each node, or for each item of the request.

@@ -72,5 +72,7 @@ fn served(on: EndpointType) -> impl Iterator<Item = &'static ApiEntry> {
         configs::APIS,
         security::APIS,
     ];
-    ALL.into_iter().flatten().filter(move |row| on == EndpointType::Brokers || row.on_controllers)
+    ALL.into_iter()
+        .flatten()
+        .filter(move |entry| on == EndpointType::Brokers || entry.on_controllers)
 }

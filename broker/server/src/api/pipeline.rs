@@ -55,7 +55,7 @@ pub(super) struct ApiEntry {
 }
 
 /// Returns the entry for an API.
-pub(super) const fn row<A: Api>() -> ApiEntry {
+pub(super) const fn entry<A: Api>() -> ApiEntry {
     ApiEntry {
         key: A::NAME,
         versions: A::VERSIONS,
@@ -106,8 +106,8 @@ impl Dispatcher {
             }
         };
         let key = ApiKey::try_from(head.api_key).ok();
-        let row = key.and_then(|key| served(peer.endpoint_type).find(|row| row.key == key));
-        let Some(row) = row else {
+        let entry = key.and_then(|key| served(peer.endpoint_type).find(|entry| entry.key == key));
+        let Some(entry) = entry else {
             return RawResponse::Close(match peer.endpoint_type {
                 EndpointType::Brokers => format!("unsupported API key {}", head.api_key),
                 EndpointType::Controllers => format!(
@@ -116,7 +116,7 @@ impl Dispatcher {
                 ),
             });
         };
-        if !row.before_authentication
+        if !entry.before_authentication
             && let Some(why) = self.why_unauthenticated(peer)
         {
             if matches!(peer.login, Login::Pending { chosen: None, .. }) {
@@ -124,31 +124,31 @@ impl Dispatcher {
                 let reason = "it does not use SASL";
                 peer.record_locked_out(&self.broker, id, ErrorCode::IllegalSaslState, reason);
             }
-            return RawResponse::Close(format!("{:?} refused: {why}", row.key));
+            return RawResponse::Close(format!("{:?} refused: {why}", entry.key));
         }
-        if !row.versions.contains(&head.version) {
-            return unsupported(&self.broker, peer, row, &head);
+        if !entry.versions.contains(&head.version) {
+            return unsupported(&self.broker, peer, entry, &head);
         }
-        let row = match row.key {
+        let entry = match entry.key {
             ApiKey::DescribeCluster => {
-                extensions::extension_in(peer.endpoint_type, head.version, &frame).unwrap_or(row)
+                extensions::extension_in(peer.endpoint_type, head.version, &frame).unwrap_or(entry)
             }
-            _ => row,
+            _ => entry,
         };
         let client_id = head.client_id.as_deref().unwrap_or_default();
-        if row.key == ApiKey::ApiVersions && client_id.starts_with(CLIENT_ID_PREFIX) {
+        if entry.key == ApiKey::ApiVersions && client_id.starts_with(CLIENT_ID_PREFIX) {
             peer.claim_node(&self.broker);
         }
         let permissions = Permissions::new(&self.broker.access, || {
-            peer.client(client_id, Interface::Api(row.key))
+            peer.client(client_id, Interface::Api(entry.key))
         });
         let call =
             Call { broker: &self.broker, handlers: &self.handlers, peer, head: &head, permissions };
-        let meter = QuotaMeter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
-        let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
+        let meter = QuotaMeter::of(&call).filter(|_| entry.key != ApiKey::Heartbeat);
+        let answer = (entry.serve)(call, &mut frame).unwrap_or_else(|error| {
             RawResponse::Close(format!(
                 "cannot decode {:?} version {}: {error}",
-                row.key, head.version
+                entry.key, head.version
             ))
         });
         if let Some(meter) = meter.filter(|_| !peer.is_follower) {
@@ -368,10 +368,10 @@ impl Stopwatch {
 fn unsupported(
     broker: &Broker,
     peer: &ClientConnection,
-    row: &ApiEntry,
+    entry: &ApiEntry,
     head: &RequestHead,
 ) -> RawResponse {
-    if row.key == ApiKey::ApiVersions {
+    if entry.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();
         return RawResponse::Ready(encode::<ApiVersionsRequest>(
             0,
@@ -381,16 +381,16 @@ fn unsupported(
         ));
     }
     let tenant = peer.tenant();
-    if broker.access.should_log(tenant.clone(), ("version", &tenant, row.key, head.version)) {
+    if broker.access.should_log(tenant.clone(), ("version", &tenant, entry.key, head.version)) {
         warn!(
-            api = ?row.key,
+            api = ?entry.key,
             version = head.version,
             client_id = head.client_id.as_deref().unwrap_or_default(),
             "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
              so set its protocol version to that of an older Kafka release",
-            row.versions.start(),
-            row.versions.end(),
+            entry.versions.start(),
+            entry.versions.end(),
         );
     }
-    RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
+    RawResponse::Close(format!("{:?} version {} is not supported", entry.key, head.version))
 }

@@ -27,22 +27,22 @@ const EXTENSIONS_HEAD: &str = "\n## Sapwood's own requests\n\n\
 #[test]
 fn the_protocol_page_matches_the_code() {
     let mut page = HEAD.to_owned();
-    let mut rows: Vec<_> = served(EndpointType::Brokers).collect();
-    rows.sort_unstable_by_key(|row| row.key as i16);
-    for row in rows {
-        let key = row.key as i16;
-        let needs = row.needs.trim_end_matches("; ");
-        let first = row.versions.start();
-        let last = row.versions.end();
-        let also = if row.on_controllers { "yes" } else { "" };
-        writeln!(page, "| {key} | {:?} | {first} to {last} | {also} | {needs} |", row.key)
+    let mut entries: Vec<_> = served(EndpointType::Brokers).collect();
+    entries.sort_unstable_by_key(|entry| entry.key as i16);
+    for entry in entries {
+        let key = entry.key as i16;
+        let needs = entry.needs.trim_end_matches("; ");
+        let first = entry.versions.start();
+        let last = entry.versions.end();
+        let also = if entry.on_controllers { "yes" } else { "" };
+        writeln!(page, "| {key} | {:?} | {first} to {last} | {also} | {needs} |", entry.key)
             .expect("writing to a string cannot fail");
     }
     page.push_str(EXTENSIONS_HEAD);
-    for row in extensions::APIS {
-        let needs = row.needs.trim_end_matches("; ");
-        let also = if row.on_controllers { "yes" } else { "" };
-        writeln!(page, "| {} | {:?} | {also} | {needs} |", row.key as i16, row.key)
+    for entry in extensions::APIS {
+        let needs = entry.needs.trim_end_matches("; ");
+        let also = if entry.on_controllers { "yes" } else { "" };
+        writeln!(page, "| {} | {:?} | {also} | {needs} |", entry.key as i16, entry.key)
             .expect("writing to a string cannot fail");
     }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/protocol.md");

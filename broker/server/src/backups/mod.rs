@@ -78,7 +78,7 @@ use crate::coordinators::Coordinators;
 use crate::logs::Partitions;
 use crate::logs::remote::bucket::Bucket;
 use crate::telemetry::Page;
-use crate::telemetry::rows::{
+use crate::telemetry::definitions::{
     BACKUP_AGE, DAMAGED_IN_STORE, FAILED_COLLECTIONS, FOREIGN_BACKUPS, STORE_UNCONFIRMED,
 };
 

@@ -26,16 +26,16 @@ const GROUP_BYTES_MAX: usize = 249;
 
 /// The measurements of this broker.
 #[derive(Debug, Default)]
-pub(crate) struct CommitWaits(Mutex<Meters>);
+pub(crate) struct CommitWaits(Mutex<WaitTable>);
 
 #[derive(Debug, Default)]
-struct Meters {
-    by_connection: BTreeMap<SocketAddr, Meter>,
+struct WaitTable {
+    by_connection: BTreeMap<SocketAddr, WaitStats>,
     evicted_at: Instant,
 }
 
 #[derive(Debug, Default)]
-struct Meter {
+struct WaitStats {
     group: GroupId,
     window_start: Instant,
     /// The time at which the last commit was answered.
@@ -59,17 +59,18 @@ impl CommitWaits {
         start: Instant,
         end: Instant,
     ) {
-        let mut meters = self.0.lock();
-        if end.since(meters.evicted_at) >= 2 * WINDOW {
-            meters.evicted_at = end;
-            meters.by_connection.retain(|_, meter| meter.may_be_limited(end));
+        let mut table = self.0.lock();
+        if end.since(table.evicted_at) >= 2 * WINDOW {
+            table.evicted_at = end;
+            table.by_connection.retain(|_, stats| stats.may_be_limited(end));
         }
-        let has_capacity = meters.by_connection.len() < CONNECTIONS_MAX;
-        match meters.by_connection.get_mut(&connection) {
-            Some(meter) if meter.group == group => meter.record(start, end),
+        let has_capacity = table.by_connection.len() < CONNECTIONS_MAX;
+        match table.by_connection.get_mut(&connection) {
+            Some(stats) if stats.group == group => stats.record(start, end),
             _ if has_capacity && group.len() <= GROUP_BYTES_MAX => {
-                let meter = Meter { group, window_start: end, last_end: end, ..Meter::default() };
-                meters.by_connection.insert(connection, meter);
+                let stats =
+                    WaitStats { group, window_start: end, last_end: end, ..WaitStats::default() };
+                table.by_connection.insert(connection, stats);
             }
             _ => {}
         }
@@ -78,12 +79,12 @@ impl CommitWaits {
     /// Returns the consumers that their commits limit. `is_synced` says whether those await a sync.
     pub(crate) fn limited(&self, now: Instant, is_synced: bool) -> Vec<CommitWait> {
         let mut limited = Vec::new();
-        for meter in self.0.lock().by_connection.values() {
-            if meter.limited_windows >= WINDOWS_MIN && meter.may_be_limited(now) {
+        for stats in self.0.lock().by_connection.values() {
+            if stats.limited_windows >= WINDOWS_MIN && stats.may_be_limited(now) {
                 limited.push(CommitWait {
-                    group: meter.group.to_string(),
-                    commits_per_second: meter.commits_per_second.cast_signed(),
-                    percent: meter.percent.cast_signed(),
+                    group: stats.group.to_string(),
+                    commits_per_second: stats.commits_per_second.cast_signed(),
+                    percent: stats.percent.cast_signed(),
                     is_synced,
                 });
             }
@@ -92,7 +93,7 @@ impl CommitWaits {
     }
 }
 
-impl Meter {
+impl WaitStats {
     fn record(&mut self, start: Instant, end: Instant) {
         self.commits += 1;
         self.pipelined += u32::from(start < self.last_end);

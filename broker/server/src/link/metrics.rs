@@ -7,7 +7,7 @@ use protocol::link::{LinkDescription, LinkState};
 
 use super::LinkManager;
 use super::describe;
-use crate::telemetry::rows::{LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS};
+use crate::telemetry::definitions::{LINK_LAG, LINK_PROBLEMS, LINK_STOPPED_TOPICS, LINK_TOPICS};
 use crate::telemetry::{OTHERS, Page};
 
 /// Adds the metrics of all links.
@@ -72,7 +72,7 @@ fn largest(link: &str, lags: &mut [Lag<'_>], listed_max: usize, page: &mut Page)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::rows::DROPPED_SERIES;
+    use crate::telemetry::definitions::DROPPED_SERIES;
 
     #[test]
     fn beyond_the_limit_the_smaller_lags_are_summed() {

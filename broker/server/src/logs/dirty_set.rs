@@ -110,7 +110,7 @@ pub(super) struct Membership {
     /// Orders the work items, and distinguishes the partition from an earlier one with the same id.
     number: u64,
     pub(super) hosted: Weak<HostedPartition>,
-    /// The maintenance tasks for which changes are ignored: they have listed or dismissed the
+    /// The maintenance tasks for which changes are ignored: they have listed or excluded the
     /// partition.
     suppressed: AtomicU16,
 }
@@ -227,7 +227,7 @@ impl HostedPartition {
         self.mark_dirty(task.bit());
     }
 
-    /// Makes the partition due for every maintenance task, even for those that have dismissed it.
+    /// Makes the partition due for every maintenance task, even for those that have excluded it.
     pub(crate) fn force_dirty(&self) {
         self.list(ALL_TASKS);
     }
@@ -277,7 +277,7 @@ impl WorkItem {
     /// Ends the work item, and ignores changes until the partition is
     /// [forced](HostedPartition::force_dirty) to be dirty, because the maintenance task does not
     /// apply.
-    pub(super) fn dismiss(&self) {
+    pub(super) fn exclude(&self) {
         self.has_ended.set(true);
         self.hosted.membership.suppressed.fetch_or(self.task.bit(), Ordering::SeqCst);
     }

@@ -2,7 +2,7 @@
 //! fetch from it (docs/decisions/leases.md).
 //!
 //! Without a lease, a broker refuses writes for as long as that lasts. Reads are different, because
-//! it cannot tell a network partition from the death of all other nodes, after which clients can
+//! it cannot tell a network partition from the failure of all other nodes, after which clients can
 //! read only here. So it alternates: for one session timeout it [redirects](Redirect) its clients
 //! to the other brokers, and for the next one it serves the readers that come back.
 
@@ -175,13 +175,13 @@ impl LeaseTracker {
         // Brokers that had stopped fetching before the last confirmation do not indicate a network
         // partition.
         let expiry = from_nanos(self.expires_at.load(Relaxed));
-        let mut departed = Vec::new();
+        let mut not_fetching = Vec::new();
         for (id, at) in self.contacts.load().fetches() {
             if !fetching.contains(&id) && at.after(self.duration + self.silence_max) >= expiry {
-                departed.push(id);
+                not_fetching.push(id);
             }
         }
-        Some(Redirect { me: self.me, fetching, departed })
+        Some(Redirect { me: self.me, fetching, not_fetching })
     }
 
     /// Returns the time since the first heartbeat that no controller has answered, unless the last
@@ -209,7 +209,7 @@ impl LeaseTracker {
     }
 
     /// Returns the nodes that are silent. Records that depend on them cannot be acknowledged soon.
-    pub(crate) fn silence(&self) -> UnreachableNodes {
+    pub(crate) fn unreachable_nodes(&self) -> UnreachableNodes {
         let now = self.clock.instant();
         let is_silent = |last: Instant| now >= last.after(self.silence_max);
         let contacts = self.contacts.load();
@@ -278,7 +278,7 @@ pub(crate) struct Redirect {
     /// The brokers that still fetch from this one.
     fetching: Vec<NodeId>,
     /// The brokers that have stopped doing so since the last confirmation.
-    departed: Vec<NodeId>,
+    not_fetching: Vec<NodeId>,
 }
 
 impl Redirect {
@@ -290,7 +290,7 @@ impl Redirect {
         if leader == self.me {
             return !Lease::Expired { fetching: self.fetching.clone() }.excludes(candidates);
         }
-        self.fetching.contains(&leader) && candidates.any(|id| self.departed.contains(&id))
+        self.fetching.contains(&leader) && candidates.any(|id| self.not_fetching.contains(&id))
     }
 
     /// Returns whether a broker is on this one's side.
@@ -302,7 +302,7 @@ impl Redirect {
     /// quorum. A broker without followers cannot tell, and assumes so: it would name replaced
     /// leaders for ever.
     pub(crate) fn is_minority(&self) -> bool {
-        self.departed.len() >= self.fetching.len()
+        self.not_fetching.len() >= self.fetching.len()
     }
 }
 
@@ -353,8 +353,8 @@ mod tests {
         assert_eq!(tracker.current(), Lease::Expired { fetching: Vec::new() });
         record(&tracker, Unanswered);
         assert_eq!(tracker.current(), Lease::Expired { fetching: vec![NodeId(8)] });
-        assert_eq!(tracker.silence().replicas, [NodeId(7)]);
-        assert_eq!(tracker.redirect().expect("it redirects").departed, [NodeId(7)]);
+        assert_eq!(tracker.unreachable_nodes().replicas, [NodeId(7)]);
+        assert_eq!(tracker.redirect().expect("it redirects").not_fetching, [NodeId(7)]);
     }
 
     #[tokio::test(start_paused = true)]

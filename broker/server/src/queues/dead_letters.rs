@@ -159,7 +159,7 @@ async fn write(
     let name = settings.dead_letters(&queues.node.config())?.ok_or(
         "the group no longer names a topic; set errors.deadletterqueue.topic.name, or set errors.deadletterqueue.on.failure=drop to give them up",
     )?;
-    // A dead letter that fails again would circle forever. Nothing is lost, because the record is
+    // A dead letter that fails again would loop forever. Nothing is lost, because the record is
     // in that topic already.
     if name == share.hosted.id.topic {
         let first = dead_letters[0].0;

@@ -140,7 +140,7 @@ impl Fetcher {
             debug!(%leader, %error, "still cannot fetch from a leader");
         } else {
             self.is_failure_logged = true;
-            // Followers notice the death of a leader before the metadata shows it.
+            // Followers notice the failure of a leader before the metadata shows it.
             let node = &self.replication.node;
             node.peers.recently_failed.suspect(leader, node.platform.clock.instant());
             info!(%leader, %error, "cannot fetch from a leader; retrying");

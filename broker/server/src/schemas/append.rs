@@ -75,7 +75,7 @@ async fn append(
     let bytes = batch.size_in_bytes();
     let all = AcksAll {
         min_insync_replicas: config.min_insync_replicas,
-        unreachable: schema_log.node.peers.lease.silence(),
+        unreachable: schema_log.node.peers.lease.unreachable_nodes(),
         waiter: signal.waker(),
     };
     let produced = {

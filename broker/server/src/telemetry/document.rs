@@ -4,15 +4,15 @@
 
 use std::fmt::Write;
 
+use super::definition::MetricDefinition;
+use super::definitions::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
 use super::foreign::FOREIGN;
 use super::queues::{self, QueueMetrics};
-use super::row::MetricRow;
-use super::rows::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
 
 const INTRODUCTION: &str = "\
 # Metrics
 
-*Generated from the tables in `broker/server/src/telemetry/rows.rs`. A test fails if this page differs from them;
+*Generated from the tables in `broker/server/src/telemetry/definitions.rs`. A test fails if this page differs from them;
 `SAPWOOD_REGENERATE=1 cargo test -p sapwood-server --lib telemetry::document` regenerates it.*
 
 The metrics at `/metrics` of `http.listener` (by default `http://127.0.0.1:9644/metrics`), in Prometheus' text format.
@@ -44,33 +44,33 @@ them (`_count` at the end of a metric that is not a histogram, `logDirectory` in
 /// Returns the whole document.
 pub fn document() -> String {
     let mut text = INTRODUCTION.to_owned();
-    table(&mut text, "The broker", Totals::ROWS);
-    table(&mut text, "Listeners", ListenerMetrics::ROWS);
-    table(&mut text, "Topics", TopicMetrics::ROWS);
-    table(&mut text, "Share groups", QueueMetrics::ROWS);
+    table(&mut text, "The broker", Totals::DEFINITIONS);
+    table(&mut text, "Listeners", ListenerMetrics::DEFINITIONS);
+    table(&mut text, "Topics", TopicMetrics::DEFINITIONS);
+    table(&mut text, "Share groups", QueueMetrics::DEFINITIONS);
     table(&mut text, "State of share groups", queues::OBSERVED);
-    table(&mut text, "Links", LinkMetrics::ROWS);
+    table(&mut text, "Links", LinkMetrics::DEFINITIONS);
     table(&mut text, "State at the time of the request", OBSERVED);
     table(&mut text, "Metrics that only have a JMX exporter name", FOREIGN);
     text.push_str(LEFT_OUT);
     text
 }
 
-fn table(text: &mut String, title: &str, rows: &[MetricRow]) {
+fn table(text: &mut String, title: &str, definitions: &[MetricDefinition]) {
     let _ =
         write!(text, "\n## {title}\n\n| metric | kind | meaning | also as |\n|---|---|---|---|\n");
-    for row in rows {
-        let labels: Vec<&str> = row.labels().collect();
+    for definition in definitions {
+        let labels: Vec<&str> = definition.labels().collect();
         let labels =
             if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
-        let aliases: Vec<String> = row
+        let aliases: Vec<String> = definition
             .aliases
             .iter()
             .map(|alias| format!("`{}` ({})", alias.name, alias.compat.name()))
             .collect();
-        let help = row.help.trim().replace('\n', " ");
-        let name = row.name;
-        let kind = row.kind.name();
+        let help = definition.help.trim().replace('\n', " ");
+        let name = definition.name;
+        let kind = definition.kind.name();
         let _ = writeln!(text, "| `{name}{labels}` | {kind} | {help} | {} |", aliases.join(", "));
     }
 }

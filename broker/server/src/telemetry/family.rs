@@ -10,9 +10,9 @@ use protocol::ApiKey;
 use protocol::error::ErrorCode;
 
 use super::counter::{Counter, Gauge, ShardedCounter};
+use super::definition::{MetricDefinition, MetricKind};
 use super::histogram::Histogram;
 use super::page::Page;
-use super::row::{MetricKind, MetricRow};
 
 /// A metric, or a family of metrics.
 pub trait Metric: Default {
@@ -22,7 +22,7 @@ pub trait Metric: Default {
     const LABELS: &'static [&'static str] = &[];
 
     /// Writes the samples.
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page);
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page);
 
     /// Returns whether anything has been counted.
     fn is_used(&self) -> bool {
@@ -51,8 +51,8 @@ impl Metric for Counter {
         self.get() > 0
     }
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
-        page.sample(row, labels, self.get() as f64);
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
+        page.sample(definition, labels, self.get() as f64);
     }
 
     fn absorb(&self, other: &Self) {
@@ -67,8 +67,8 @@ impl Metric for ShardedCounter {
         self.get() > 0
     }
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
-        page.sample(row, labels, self.get() as f64);
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
+        page.sample(definition, labels, self.get() as f64);
     }
 
     fn absorb(&self, other: &Self) {
@@ -79,8 +79,8 @@ impl Metric for ShardedCounter {
 impl Metric for Gauge {
     const KIND: MetricKind = MetricKind::Gauge;
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
-        page.sample(row, labels, self.get() as f64);
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
+        page.sample(definition, labels, self.get() as f64);
     }
 
     fn absorb(&self, _: &Self) {}
@@ -93,8 +93,8 @@ impl Metric for Histogram {
         self.cumulative().last().is_some_and(|(_, count)| *count > 0)
     }
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
-        page.histogram(row, labels, &self.cumulative(), self.sum_seconds());
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
+        page.histogram(definition, labels, &self.cumulative(), self.sum_seconds());
     }
 
     fn absorb(&self, _: &Self) {}
@@ -140,9 +140,9 @@ impl<C: Choice, T: Metric> Metric for ByChoice<C, T> {
         self.metrics.iter().map(T::total).sum()
     }
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
         for choice in C::ALL {
-            self.of(*choice).write(row, &with(labels, choice.text()), page);
+            self.of(*choice).write(definition, &with(labels, choice.text()), page);
         }
     }
 
@@ -189,9 +189,9 @@ impl<T: Metric> Metric for ByApi<T> {
     const KIND: MetricKind = T::KIND;
     const LABELS: &'static [&'static str] = &["api"];
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
         for (name, metric) in self.used() {
-            metric.write(row, &with(labels, &name), page);
+            metric.write(definition, &with(labels, &name), page);
         }
     }
 
@@ -225,11 +225,11 @@ impl<T: Metric> Metric for ByError<T> {
     const KIND: MetricKind = T::KIND;
     const LABELS: &'static [&'static str] = &["error"];
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
         for (code, metric) in
             ErrorCode::ALL.iter().zip(&self.0).filter(|(_, metric)| metric.is_used())
         {
-            metric.write(row, &with(labels, code.name()), page);
+            metric.write(definition, &with(labels, code.name()), page);
         }
     }
 

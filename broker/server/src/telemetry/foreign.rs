@@ -4,7 +4,7 @@
 //! cannot. Metrics that are not measured are omitted, so that a panel stays empty instead of
 //! showing a wrong value; [`super::document`] lists them.
 
-use super::row::{Compat, MetricKind, MetricRow, foreign};
+use super::definition::{Compat, MetricDefinition, MetricKind, foreign};
 
 foreign! {
     /// The duration of requests in milliseconds, by API. The quantiles cover the last five minutes

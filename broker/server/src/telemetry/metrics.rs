@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::definition::Compat;
+use super::definitions::{
+    BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, OMITTED, TopicMetrics, Totals,
+};
 use super::family::Metric;
 use super::other_topics::OtherTopics;
 use super::page::{OTHERS, Page};
 use super::queues::QueueMetrics;
 use super::registry::Registry;
-use super::row::Compat;
-use super::rows::{
-    BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, OMITTED, TopicMetrics, Totals,
-};
 use super::software::Software;
 use super::traffic::ChangedTopics;
 
@@ -142,7 +142,7 @@ impl Metrics {
             sum.absorb(&copy);
             if all_fit || limits.chosen_topics.contains(&**topic) {
                 copy.write(&[topic], page);
-                listed.insert(Arc::clone(topic), copy.row_totals());
+                listed.insert(Arc::clone(topic), copy.metric_totals());
             }
         }
         // The JMX exporter also reports the sum over all topics, without the label.
@@ -152,10 +152,12 @@ impl Metrics {
         if all_fit && other_topics.is_none() {
             return;
         }
-        let rows = TopicMetrics::ROWS;
-        let others = other_topics.get_or_insert_with(|| OtherTopics::new(&listed, rows.len()));
-        for (row, count) in rows.iter().zip(others.next(listed, &sum.row_totals())) {
-            page.sample(row, &[OTHERS], *count as f64);
+        let definitions = TopicMetrics::DEFINITIONS;
+        let others =
+            other_topics.get_or_insert_with(|| OtherTopics::new(&listed, definitions.len()));
+        for (definition, count) in definitions.iter().zip(others.next(listed, &sum.metric_totals()))
+        {
+            page.sample(definition, &[OTHERS], *count as f64);
         }
     }
 }

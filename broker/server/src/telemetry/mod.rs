@@ -1,8 +1,8 @@
 //! Metrics and log levels.
 //!
-//! Each metric is defined by one row in [`rows`]. The row provides the counter that the code
+//! Each metric is declared once in [`definitions`]. That provides the counter that the code
 //! updates, the lines in `/metrics`, and the entry in `docs/reference/metrics.md`. There are two
-//! kinds of rows:
+//! kinds of metrics:
 //!
 //! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]).
 //!   The code that does the work holds the struct and updates the field: one relaxed atomic add,
@@ -20,6 +20,8 @@
 
 pub mod choices;
 mod counter;
+mod definition;
+pub mod definitions;
 pub mod document;
 mod family;
 pub mod foreign;
@@ -32,12 +34,12 @@ mod process;
 pub mod queues;
 mod recent;
 mod registry;
-mod row;
-pub mod rows;
 mod software;
 mod traffic;
 
 pub use counter::{Counter, Gauge, ShardedCounter};
+pub use definition::{Alias, Compat, MetricDefinition, MetricKind};
+pub use definitions::{LinkMetrics, ListenerMetrics, TopicMetrics, Totals};
 pub use family::{ByApi, ByChoice, ByError, Choice, Metric};
 pub use histogram::{Histogram, quantile};
 pub use metrics::{Metrics, PageLimits};
@@ -46,7 +48,5 @@ pub use process::observe_process;
 pub use queues::QueueMetrics;
 pub use recent::RecentSamples;
 pub use registry::Registry;
-pub use row::{Alias, Compat, MetricKind, MetricRow};
-pub use rows::{LinkMetrics, ListenerMetrics, TopicMetrics, Totals};
 pub use software::{Software, SoftwareGuard};
 pub use traffic::TrafficCounter;

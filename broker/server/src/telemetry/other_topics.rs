@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A value for each row of the topics' metrics.
+/// A value for each metric of a topic.
 pub(super) type Counts = Vec<u64>;
 
 /// The state of the sums after the last page.
@@ -21,23 +21,23 @@ pub(super) struct OtherTopics {
 
 impl OtherTopics {
     /// Begins with these topics on the list, as if they had always been there.
-    pub(super) fn new(listed: &BTreeMap<Arc<str>, Counts>, rows: usize) -> Self {
-        let listed = listed.keys().map(|name| (Arc::clone(name), vec![0; rows])).collect();
-        Self { listed, shown: vec![0; rows], sums: vec![0; rows] }
+    pub(super) fn new(listed: &BTreeMap<Arc<str>, Counts>, metrics: usize) -> Self {
+        let listed = listed.keys().map(|name| (Arc::clone(name), vec![0; metrics])).collect();
+        Self { listed, shown: vec![0; metrics], sums: vec![0; metrics] }
     }
 
     /// Returns the sums for the next page. `totals` includes the listed topics.
     pub(super) fn next(&mut self, listed: BTreeMap<Arc<str>, Counts>, totals: &[u64]) -> &[u64] {
         for (name, counts) in &listed {
             let Some(before) = self.listed.get(name) else { continue };
-            for (row, shown) in self.shown.iter_mut().enumerate() {
-                *shown += counts[row].saturating_sub(before[row]);
+            for (index, shown) in self.shown.iter_mut().enumerate() {
+                *shown += counts[index].saturating_sub(before[index]);
             }
         }
         self.listed = listed;
         // The totals lack a topic for a moment while it is deleted.
-        for (row, sum) in self.sums.iter_mut().enumerate() {
-            *sum = totals[row].saturating_sub(self.shown[row]).max(*sum);
+        for (index, sum) in self.sums.iter_mut().enumerate() {
+            *sum = totals[index].saturating_sub(self.shown[index]).max(*sum);
         }
         &self.sums
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::row::{Compat, MetricKind, MetricRow};
+use super::definition::{Compat, MetricDefinition, MetricKind};
 
 /// The label value of a series that stands for everything that is not listed. No topic can have
 /// this name.
@@ -22,7 +22,7 @@ const BYTES_MAX: usize = 16 << 20;
 
 #[derive(Debug)]
 struct Samples {
-    row: &'static MetricRow,
+    definition: &'static MetricDefinition,
     kind: MetricKind,
     lines: String,
     series: usize,
@@ -46,9 +46,9 @@ impl Page {
         Self { compat: compat.to_vec(), is_native: true, names: BTreeMap::new(), dropped: 0 }
     }
 
-    /// Adds a sample. `labels` has the values of the row's labels, in the same order.
-    pub fn sample(&mut self, row: &'static MetricRow, labels: &[&str], value: f64) {
-        self.under_each_name(row, labels, |samples, name, labels| {
+    /// Adds a sample. `labels` has the values of the metric's labels, in the same order.
+    pub fn sample(&mut self, definition: &'static MetricDefinition, labels: &[&str], value: f64) {
+        self.under_each_name(definition, labels, |samples, name, labels| {
             let _ = writeln!(samples.lines, "{name}{} {}", braced(labels, None), number(value));
             samples.series += 1;
         });
@@ -58,13 +58,13 @@ impl Page {
     /// sum of all durations.
     pub fn histogram(
         &mut self,
-        row: &'static MetricRow,
+        definition: &'static MetricDefinition,
         labels: &[&str],
         buckets: &[(f64, u64)],
         sum: f64,
     ) {
         let count = buckets.last().map_or(0, |(_, count)| *count);
-        self.under_each_name(row, labels, |samples, name, labels| {
+        self.under_each_name(definition, labels, |samples, name, labels| {
             for (bound, count) in buckets {
                 let labels = braced(labels, Some(("le", &number(*bound))));
                 let _ = writeln!(samples.lines, "{name}_bucket{labels} {count}");
@@ -79,12 +79,12 @@ impl Page {
     /// Adds a summary: the values of some quantiles, and the sum and count of all values.
     pub fn summary(
         &mut self,
-        row: &'static MetricRow,
+        definition: &'static MetricDefinition,
         labels: &[&str],
         quantiles: &[(&str, f64)],
         (sum, count): (f64, u64),
     ) {
-        self.under_each_name(row, labels, |samples, name, labels| {
+        self.under_each_name(definition, labels, |samples, name, labels| {
             for (quantile, value) in quantiles {
                 let labels = braced(labels, Some(("quantile", *quantile)));
                 let _ = writeln!(samples.lines, "{name}{labels} {}", number(*value));
@@ -110,13 +110,13 @@ impl Page {
         self.is_native = true;
     }
 
-    /// Returns the finished page, with the number of dropped series as a sample of `dropped_row`.
-    pub fn finish(mut self, dropped_row: &'static MetricRow) -> String {
+    /// Returns the finished page, and records the number of dropped series in `dropped_series`.
+    pub fn finish(mut self, dropped_series: &'static MetricDefinition) -> String {
         let dropped = self.dropped as f64;
-        self.sample(dropped_row, &[], dropped);
+        self.sample(dropped_series, &[], dropped);
         let mut text = String::new();
         for (name, samples) in &self.names {
-            let help = samples.row.help.trim().replace('\\', "\\\\").replace('\n', " ");
+            let help = samples.definition.help.trim().replace('\\', "\\\\").replace('\n', " ");
             let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} {}\n", samples.kind.name());
             text.push_str(&samples.lines);
         }
@@ -125,22 +125,22 @@ impl Page {
 
     fn under_each_name(
         &mut self,
-        row: &'static MetricRow,
+        definition: &'static MetricDefinition,
         values: &[&str],
         write: impl Fn(&mut Samples, &str, &[(&str, &str)]),
     ) {
-        let own: Vec<&str> = row.labels().collect();
+        let own: Vec<&str> = definition.labels().collect();
         let is_wanted =
-            self.is_native && row.family.is_none_or(|family| self.compat.contains(&family));
-        let native = is_wanted.then_some((row.name, own.as_slice(), row.kind));
-        let wanted = row.aliases.iter().filter(|alias| self.compat.contains(&alias.compat));
+            self.is_native && definition.family.is_none_or(|family| self.compat.contains(&family));
+        let native = is_wanted.then_some((definition.name, own.as_slice(), definition.kind));
+        let wanted = definition.aliases.iter().filter(|alias| self.compat.contains(&alias.compat));
         let aliases = wanted.map(|alias| {
             let labels = if alias.labels.is_empty() { own.as_slice() } else { alias.labels };
-            (alias.name, labels, alias.kind.unwrap_or(row.kind))
+            (alias.name, labels, alias.kind.unwrap_or(definition.kind))
         });
         for (name, labels, kind) in native.into_iter().chain(aliases) {
             let samples = self.names.entry(name).or_insert_with(|| Samples {
-                row,
+                definition,
                 kind,
                 lines: String::new(),
                 series: 0,
@@ -177,9 +177,9 @@ fn number(value: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::rows::{BUILD_INFO, PARTITION_SIZE};
+    use super::super::definitions::{BUILD_INFO, PARTITION_SIZE};
     use super::*;
-    use crate::telemetry::rows::DROPPED_SERIES;
+    use crate::telemetry::definitions::DROPPED_SERIES;
 
     #[test]
     fn samples_are_grouped_by_name() {
@@ -225,7 +225,7 @@ mod tests {
         let mut page = Page::new(&[]);
         let label = "x".repeat(BYTES_MAX / 64);
         for _ in 0..100 {
-            page.sample(&crate::telemetry::rows::GROUP_MEMBERS, &[&label], 1.0);
+            page.sample(&crate::telemetry::definitions::GROUP_MEMBERS, &[&label], 1.0);
         }
         assert_eq!(page.dropped, 36);
     }

@@ -5,12 +5,12 @@
 
 use std::fs;
 
-use super::page::Page;
-use super::row::MetricRow;
-use super::rows::{
+use super::definition::MetricDefinition;
+use super::definitions::{
     DISK_READ, DISK_WRITTEN, PROCESS_CPU, PROCESS_FDS, PROCESS_MAX_FDS, PROCESS_MEMORY,
     PROCESS_START, PROCESS_THREADS,
 };
+use super::page::Page;
 
 /// The unit of CPU time in `/proc` (`USER_HZ`), which is a hundredth of a second on all supported
 /// Linux systems.
@@ -24,9 +24,9 @@ pub fn observe_process(page: &mut Page) {
     let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
     let traffic = fs::read_to_string("/proc/self/io").unwrap_or_default();
     let open = fs::read_dir("/proc/self/fd").map(|entries| entries.count() as f64).ok();
-    let mut show = |row: &'static MetricRow, value: Option<f64>| {
+    let mut show = |definition: &'static MetricDefinition, value: Option<f64>| {
         if let Some(value) = value {
-            page.sample(row, &[], value);
+            page.sample(definition, &[], value);
         }
     };
     show(&PROCESS_MEMORY, field(&status, "VmRSS:").map(|kilobytes| kilobytes * 1024.0));

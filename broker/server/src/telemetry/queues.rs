@@ -2,9 +2,9 @@
 
 use super::choices::{AbandonReason, Acknowledgement};
 use super::counter::Counter;
+use super::definition::{MetricDefinition, MetricKind, counted, jmx, observed};
 use super::family::{ByChoice, Metric};
 use super::page::Page;
-use super::row::{MetricKind, MetricRow, counted, jmx, observed};
 
 counted! {
     /// The counters of a share group in a topic, for the partitions that this broker leads.

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::definition::MetricDefinition;
 use super::page::Page;
-use super::row::MetricRow;
 
 /// The maximum number of distinct [`Client`] values. Further clients are counted under [`OTHER`].
 const NAMES_MAX: usize = 500;
@@ -61,10 +61,10 @@ impl Software {
     }
 
     /// Writes the number of connections of each client.
-    pub(super) fn write(&self, row: &'static MetricRow, page: &mut Page) {
+    pub(super) fn write(&self, definition: &'static MetricDefinition, page: &mut Page) {
         for (client, count) in &*self.0.lock() {
             let labels = [&*client.listener, &*client.name, &*client.version];
-            page.sample(row, &labels, *count as f64);
+            page.sample(definition, &labels, *count as f64);
         }
     }
 }
@@ -89,7 +89,7 @@ impl Drop for SoftwareGuard {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::rows::{CLIENT_CONNECTIONS, DROPPED_SERIES};
+    use crate::telemetry::definitions::{CLIENT_CONNECTIONS, DROPPED_SERIES};
 
     fn lines(software: &Software) -> Vec<String> {
         let mut page = Page::new(&[]);

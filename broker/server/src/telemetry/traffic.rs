@@ -7,9 +7,9 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 
 use super::counter::Counter;
+use super::definition::{MetricDefinition, MetricKind};
 use super::family::Metric;
 use super::page::Page;
-use super::row::{MetricKind, MetricRow};
 
 /// The names of the topics whose traffic was counted, or that were deleted, since the last sample.
 pub(super) type ChangedTopics = Arc<Mutex<BTreeSet<Arc<str>>>>;
@@ -58,8 +58,8 @@ impl Metric for TrafficCounter {
         self.get()
     }
 
-    fn write(&self, row: &'static MetricRow, labels: &[&str], page: &mut Page) {
-        self.count.write(row, labels, page);
+    fn write(&self, definition: &'static MetricDefinition, labels: &[&str], page: &mut Page) {
+        self.count.write(definition, labels, page);
     }
 
     fn absorb(&self, other: &Self) {

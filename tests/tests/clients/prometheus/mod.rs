@@ -13,7 +13,7 @@ use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
 use sapwood_tests::process::{CmdOutput, workspace};
 use serde_json::Value;
-use server::telemetry::{MetricRow, rows};
+use server::telemetry::{MetricDefinition, definitions};
 use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
@@ -168,17 +168,20 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
     assert!(unhealthy.is_empty(), "{unhealthy:?}");
     let of_rules =
         rules.iter().flat_map(|rule| selectors(rule["query"].as_str().expect("a query")));
-    let names = rows::all().flat_map(names).map(str::to_owned);
+    let names = definitions::all().flat_map(names).map(str::to_owned);
     let theirs = JMX.iter().chain(EXPORTER).map(|expression| (*expression).to_owned());
     let all = expressions(&dashboard).into_iter().chain(variables(&dashboard));
     let all = all.chain(of_rules).chain(names).chain(theirs);
     // This broker has no link. A test in metrics.rs covers the metrics of links.
-    let needs_link =
-        |query: &str| query.starts_with(OF_LINKS) && rows::all().any(|row| row.name == query);
+    let needs_link = |query: &str| {
+        query.starts_with(OF_LINKS) && definitions::all().any(|definition| definition.name == query)
+    };
     // Nor has it a share group. A test of the console covers their metrics.
     let needs_queue = |query: &str| {
-        rows::all()
-            .any(|row| row.name.starts_with(OF_QUEUES) && query.split('{').next() == Some(row.name))
+        definitions::all().any(|definition| {
+            definition.name.starts_with(OF_QUEUES)
+                && query.split('{').next() == Some(definition.name)
+        })
     };
     let all = all.filter(|query| !needs_link(query) && !needs_queue(query));
     // This broker has no certificate. The tests of `situations` cover the panels that need one.
@@ -201,11 +204,14 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
 }
 
 /// The names under which Prometheus stores a metric.
-fn names(row: &MetricRow) -> Vec<&'static str> {
+fn names(definition: &MetricDefinition) -> Vec<&'static str> {
     use server::telemetry::MetricKind;
-    match row.kind {
+    match definition.kind {
         MetricKind::Histogram => Vec::new(),
-        _ => [row.name].into_iter().chain(row.aliases.iter().map(|alias| alias.name)).collect(),
+        _ => [definition.name]
+            .into_iter()
+            .chain(definition.aliases.iter().map(|alias| alias.name))
+            .collect(),
     }
 }
 
@@ -273,7 +279,10 @@ fn the_commands_and_metrics_in_the_runbooks_exist() {
         assert_eq!(output.code, Some(0), "{command}: {}", output.err);
     }
     for metric in selectors(&runbooks).iter().filter(|name| *name != "up") {
-        assert!(rows::all().any(|row| row.name == metric), "there is no metric {metric}");
+        assert!(
+            definitions::all().any(|definition| definition.name == metric),
+            "there is no metric {metric}"
+        );
     }
 }
 

@@ -12,7 +12,7 @@ use sapwood_tests::fixtures::streams_member::StreamsMember;
 use sapwood_tests::metrics::OF_QUEUES;
 use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
-use server::telemetry::rows;
+use server::telemetry::definitions;
 
 use super::console_client::{ConsoleClient, assert_fails, cluster};
 
@@ -110,8 +110,13 @@ fn assert_one_record_in_each_state(page: &str) {
             format!("sapwood_share_{state}_records{{group=\"workers\",topic=\"jobs\"}} 1\n");
         assert!(page.contains(&sample), "{sample}");
     }
-    for row in rows::all().filter(|row| row.name.starts_with(OF_QUEUES)) {
-        assert!(page.contains(&format!("\n{}", row.name)), "{} has no value", row.name);
+    for definition in definitions::all().filter(|definition| definition.name.starts_with(OF_QUEUES))
+    {
+        assert!(
+            page.contains(&format!("\n{}", definition.name)),
+            "{} has no value",
+            definition.name
+        );
     }
 }
 

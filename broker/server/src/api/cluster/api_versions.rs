@@ -148,7 +148,8 @@ fn is_plain(text: &str) -> bool {
 }
 
 fn advertised(on: EndpointType) -> impl Iterator<Item = ApiVersion> {
-    crate::api::served(on).map(|row| version(row.key, *row.versions.start(), *row.versions.end()))
+    crate::api::served(on)
+        .map(|entry| version(entry.key, *entry.versions.start(), *entry.versions.end()))
 }
 
 fn version(key: ApiKey, first: i16, last: i16) -> ApiVersion {

@@ -84,7 +84,7 @@ fn described(quorum: &QuorumInfo, clock: Clock, version: i16) -> PartitionData {
 
 fn state(
     replica: &ReplicaInfo,
-    [heard, caught_up]: [TimestampMs; 2],
+    [last_fetch, caught_up]: [TimestampMs; 2],
     version: i16,
 ) -> ReplicaState {
     let state = ReplicaState::default()
@@ -95,7 +95,7 @@ fn state(
         1 => state,
         _ => state.with_replica_directory_id(replica.directory_id.get()),
     };
-    state.with_last_fetch_timestamp(heard.get()).with_last_caught_up_timestamp(caught_up.get())
+    state.with_last_fetch_timestamp(last_fetch.get()).with_last_caught_up_timestamp(caught_up.get())
 }
 
 /// Returns the voters, with the endpoints at which other controllers reach them.

@@ -12,16 +12,16 @@ mod update_features;
 
 use protocol::messages;
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AddRaftVoterRequest>(),
-    row::<messages::AlterReplicaLogDirsRequest>(),
-    row::<messages::ApiVersionsRequest>(),
-    row::<messages::DescribeClusterRequest>(),
-    row::<messages::DescribeLogDirsRequest>(),
-    row::<messages::DescribeQuorumRequest>(),
-    row::<messages::RemoveRaftVoterRequest>(),
-    row::<messages::UnregisterBrokerRequest>(),
-    row::<messages::UpdateFeaturesRequest>(),
+    entry::<messages::AddRaftVoterRequest>(),
+    entry::<messages::AlterReplicaLogDirsRequest>(),
+    entry::<messages::ApiVersionsRequest>(),
+    entry::<messages::DescribeClusterRequest>(),
+    entry::<messages::DescribeLogDirsRequest>(),
+    entry::<messages::DescribeQuorumRequest>(),
+    entry::<messages::RemoveRaftVoterRequest>(),
+    entry::<messages::UnregisterBrokerRequest>(),
+    entry::<messages::UpdateFeaturesRequest>(),
 ];

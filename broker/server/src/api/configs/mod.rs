@@ -12,13 +12,13 @@ mod resources;
 
 use protocol::messages;
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AlterClientQuotasRequest>(),
-    row::<messages::AlterConfigsRequest>(),
-    row::<messages::DescribeClientQuotasRequest>(),
-    row::<messages::DescribeConfigsRequest>(),
-    row::<messages::IncrementalAlterConfigsRequest>(),
-    row::<messages::ListConfigResourcesRequest>(),
+    entry::<messages::AlterClientQuotasRequest>(),
+    entry::<messages::AlterConfigsRequest>(),
+    entry::<messages::DescribeClientQuotasRequest>(),
+    entry::<messages::DescribeConfigsRequest>(),
+    entry::<messages::IncrementalAlterConfigsRequest>(),
+    entry::<messages::ListConfigResourcesRequest>(),
 ];

@@ -48,7 +48,7 @@ use protocol::messages::DescribeClusterRequest;
 use self::prelude::*;
 use super::call;
 use super::peer::EndpointType;
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 use crate::access::audit::Interface;
 
 /// The imports that all extension files share.
@@ -63,12 +63,12 @@ mod prelude {
     pub(super) use crate::api::prelude::*;
 }
 
-macro_rules! rows {
+macro_rules! entries {
     ($($request:ident = $tag:literal => $response:ty;)+) => {
-        pub(super) const APIS: &[ApiEntry] = &[$(row::<$request>(),)+];
+        pub(super) const APIS: &[ApiEntry] = &[$(entry::<$request>(),)+];
     };
 }
-protocol::with_extensions!(rows);
+protocol::with_extensions!(entries);
 
 /// The limits, the permissions and the handler of an extension. The items that [`Api`] has too mean
 /// the same here.
@@ -140,7 +140,8 @@ pub(super) fn extension_in(
     body: &Bytes,
 ) -> Option<&'static ApiEntry> {
     let request: DescribeClusterRequest = codec::decode_request(version, &mut body.clone()).ok()?;
-    let row =
-        APIS.iter().find(|row| request.unknown_tagged_fields.contains_key(&(row.key as i32)))?;
-    (on == EndpointType::Brokers || row.on_controllers).then_some(row)
+    let entry = APIS
+        .iter()
+        .find(|entry| request.unknown_tagged_fields.contains_key(&(entry.key as i32)))?;
+    (on == EndpointType::Brokers || entry.on_controllers).then_some(entry)
 }

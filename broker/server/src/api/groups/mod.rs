@@ -33,25 +33,25 @@ use protocol::{ErrorCode, StrBytes, messages};
 
 use super::call::{Call, Stage};
 use super::convert::wire;
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 use crate::coordinators::groups::await_sequentially;
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::ConsumerGroupDescribeRequest>(),
-    row::<messages::ConsumerGroupHeartbeatRequest>(),
-    row::<messages::DeleteGroupsRequest>(),
-    row::<messages::DescribeGroupsRequest>(),
-    row::<messages::FindCoordinatorRequest>(),
-    row::<messages::HeartbeatRequest>(),
-    row::<messages::JoinGroupRequest>(),
-    row::<messages::LeaveGroupRequest>(),
-    row::<messages::ListGroupsRequest>(),
-    row::<messages::OffsetCommitRequest>(),
-    row::<messages::OffsetDeleteRequest>(),
-    row::<messages::OffsetFetchRequest>(),
-    row::<messages::StreamsGroupDescribeRequest>(),
-    row::<messages::StreamsGroupHeartbeatRequest>(),
-    row::<messages::SyncGroupRequest>(),
+    entry::<messages::ConsumerGroupDescribeRequest>(),
+    entry::<messages::ConsumerGroupHeartbeatRequest>(),
+    entry::<messages::DeleteGroupsRequest>(),
+    entry::<messages::DescribeGroupsRequest>(),
+    entry::<messages::FindCoordinatorRequest>(),
+    entry::<messages::HeartbeatRequest>(),
+    entry::<messages::JoinGroupRequest>(),
+    entry::<messages::LeaveGroupRequest>(),
+    entry::<messages::ListGroupsRequest>(),
+    entry::<messages::OffsetCommitRequest>(),
+    entry::<messages::OffsetDeleteRequest>(),
+    entry::<messages::OffsetFetchRequest>(),
+    entry::<messages::StreamsGroupDescribeRequest>(),
+    entry::<messages::StreamsGroupHeartbeatRequest>(),
+    entry::<messages::SyncGroupRequest>(),
 ];
 
 /// Sends the request to its group's coordinator. `respond` converts its reply to the client's

@@ -13,15 +13,15 @@ mod writer;
 
 use protocol::{Isolation, messages};
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::DeleteRecordsRequest>(),
-    row::<messages::DescribeProducersRequest>(),
-    row::<messages::FetchRequest>(),
-    row::<messages::ListOffsetsRequest>(),
-    row::<messages::OffsetForLeaderEpochRequest>(),
-    row::<messages::ProduceRequest>(),
+    entry::<messages::DeleteRecordsRequest>(),
+    entry::<messages::DescribeProducersRequest>(),
+    entry::<messages::FetchRequest>(),
+    entry::<messages::ListOffsetsRequest>(),
+    entry::<messages::OffsetForLeaderEpochRequest>(),
+    entry::<messages::ProduceRequest>(),
 ];
 
 /// Decodes an isolation level. An unknown one counts as the stricter level.

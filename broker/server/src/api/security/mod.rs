@@ -15,18 +15,18 @@ mod tokens;
 
 use protocol::messages;
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AlterUserScramCredentialsRequest>(),
-    row::<messages::CreateAclsRequest>(),
-    row::<messages::CreateDelegationTokenRequest>(),
-    row::<messages::DeleteAclsRequest>(),
-    row::<messages::DescribeAclsRequest>(),
-    row::<messages::DescribeDelegationTokenRequest>(),
-    row::<messages::DescribeUserScramCredentialsRequest>(),
-    row::<messages::ExpireDelegationTokenRequest>(),
-    row::<messages::RenewDelegationTokenRequest>(),
-    row::<messages::SaslAuthenticateRequest>(),
-    row::<messages::SaslHandshakeRequest>(),
+    entry::<messages::AlterUserScramCredentialsRequest>(),
+    entry::<messages::CreateAclsRequest>(),
+    entry::<messages::CreateDelegationTokenRequest>(),
+    entry::<messages::DeleteAclsRequest>(),
+    entry::<messages::DescribeAclsRequest>(),
+    entry::<messages::DescribeDelegationTokenRequest>(),
+    entry::<messages::DescribeUserScramCredentialsRequest>(),
+    entry::<messages::ExpireDelegationTokenRequest>(),
+    entry::<messages::RenewDelegationTokenRequest>(),
+    entry::<messages::SaslAuthenticateRequest>(),
+    entry::<messages::SaslHandshakeRequest>(),
 ];

@@ -25,23 +25,23 @@ use engine::share::Request;
 use protocol::ids::TopicId;
 use protocol::{ErrorCode, messages};
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 use crate::Broker;
 use crate::coordinators::share_calls::call_states;
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AlterShareGroupOffsetsRequest>(),
-    row::<messages::DeleteShareGroupOffsetsRequest>(),
-    row::<messages::DeleteShareGroupStateRequest>(),
-    row::<messages::DescribeShareGroupOffsetsRequest>(),
-    row::<messages::InitializeShareGroupStateRequest>(),
-    row::<messages::ReadShareGroupStateRequest>(),
-    row::<messages::ReadShareGroupStateSummaryRequest>(),
-    row::<messages::ShareAcknowledgeRequest>(),
-    row::<messages::ShareFetchRequest>(),
-    row::<messages::ShareGroupDescribeRequest>(),
-    row::<messages::ShareGroupHeartbeatRequest>(),
-    row::<messages::WriteShareGroupStateRequest>(),
+    entry::<messages::AlterShareGroupOffsetsRequest>(),
+    entry::<messages::DeleteShareGroupOffsetsRequest>(),
+    entry::<messages::DeleteShareGroupStateRequest>(),
+    entry::<messages::DescribeShareGroupOffsetsRequest>(),
+    entry::<messages::InitializeShareGroupStateRequest>(),
+    entry::<messages::ReadShareGroupStateRequest>(),
+    entry::<messages::ReadShareGroupStateSummaryRequest>(),
+    entry::<messages::ShareAcknowledgeRequest>(),
+    entry::<messages::ShareFetchRequest>(),
+    entry::<messages::ShareGroupDescribeRequest>(),
+    entry::<messages::ShareGroupHeartbeatRequest>(),
+    entry::<messages::WriteShareGroupStateRequest>(),
 ];
 
 /// The maximum time that an administrator's request waits for the share coordinators.

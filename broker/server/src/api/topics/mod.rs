@@ -12,15 +12,15 @@ mod unlisted;
 
 use protocol::messages;
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AlterPartitionReassignmentsRequest>(),
-    row::<messages::CreatePartitionsRequest>(),
-    row::<messages::CreateTopicsRequest>(),
-    row::<messages::DeleteTopicsRequest>(),
-    row::<messages::DescribeTopicPartitionsRequest>(),
-    row::<messages::ElectLeadersRequest>(),
-    row::<messages::ListPartitionReassignmentsRequest>(),
-    row::<messages::MetadataRequest>(),
+    entry::<messages::AlterPartitionReassignmentsRequest>(),
+    entry::<messages::CreatePartitionsRequest>(),
+    entry::<messages::CreateTopicsRequest>(),
+    entry::<messages::DeleteTopicsRequest>(),
+    entry::<messages::DescribeTopicPartitionsRequest>(),
+    entry::<messages::ElectLeadersRequest>(),
+    entry::<messages::ListPartitionReassignmentsRequest>(),
+    entry::<messages::MetadataRequest>(),
 ];

@@ -17,17 +17,17 @@ use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::messages::{self, ProducerId as WireProducerId};
 
-use super::pipeline::{ApiEntry, row};
+use super::pipeline::{ApiEntry, entry};
 
 pub(super) const APIS: &[ApiEntry] = &[
-    row::<messages::AddOffsetsToTxnRequest>(),
-    row::<messages::AddPartitionsToTxnRequest>(),
-    row::<messages::DescribeTransactionsRequest>(),
-    row::<messages::EndTxnRequest>(),
-    row::<messages::InitProducerIdRequest>(),
-    row::<messages::ListTransactionsRequest>(),
-    row::<messages::TxnOffsetCommitRequest>(),
-    row::<messages::WriteTxnMarkersRequest>(),
+    entry::<messages::AddOffsetsToTxnRequest>(),
+    entry::<messages::AddPartitionsToTxnRequest>(),
+    entry::<messages::DescribeTransactionsRequest>(),
+    entry::<messages::EndTxnRequest>(),
+    entry::<messages::InitProducerIdRequest>(),
+    entry::<messages::ListTransactionsRequest>(),
+    entry::<messages::TxnOffsetCommitRequest>(),
+    entry::<messages::WriteTxnMarkersRequest>(),
 ];
 
 fn producer(id: WireProducerId, epoch: i16) -> Producer {

@@ -141,8 +141,8 @@ fn append(
     let producer = producer(marker.producer_id, marker.producer_epoch);
     let now = broker.date();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let silence = broker.node.peers.lease.silence();
-    let all = AcksAll { min_insync_replicas, unreachable: silence, waiter: pending.waker() };
+    let unreachable = broker.node.peers.lease.unreachable_nodes();
+    let all = AcksAll { min_insync_replicas, unreachable, waiter: pending.waker() };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let mut partition = hosted.lock()?;
     partition.leader_under(&broker.node.peers.lease.current())?;

@@ -70,7 +70,7 @@ impl Checkpoints {
                  readable again"
             );
         }
-        // A simulation has few partitions, and must meet both formats.
+        // A simulation has few partitions, and must exercise both formats.
         let small_max = if platform.workers.are_simulated() { 1 } else { SMALL_MAX };
         let mut files = ORDER.map(|checkpoint| CheckpointFile::open(dir, checkpoint, small_max));
         for file in &mut files {

@@ -72,10 +72,10 @@ fn the_earliest_deadline_causes_one_work_item() {
 }
 
 #[test]
-fn only_force_dirty_brings_back_a_dismissed_partition() {
+fn only_force_dirty_brings_back_an_excluded_partition() {
     let fixture = Fixture::new(MaintenanceTask::Compaction);
     fixture.change();
-    assert!(fixture.process(0, WorkItem::dismiss));
+    assert!(fixture.process(0, WorkItem::exclude));
     fixture.change();
     assert!(!fixture.is_due(0));
     fixture.hosted.force_dirty();

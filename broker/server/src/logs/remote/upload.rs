@@ -234,7 +234,7 @@ impl Uploader {
         let is_wanted = partition.leader().is_ok() && is_uploaded(&hosted.id.topic, config);
         if !is_wanted && partition.tier().is_none() {
             hosted.upload.forget();
-            work_item.dismiss();
+            work_item.exclude();
             return;
         }
         partitions.record_proposal(hosted, &partition, config);

@@ -208,7 +208,7 @@ impl Cleaner<'_> {
         let mut jobs = Vec::new();
         for work_item in self.partitions.take_all_work_items(MaintenanceTask::Compaction) {
             if !work_item.config.cleanup_policy.compact {
-                work_item.dismiss();
+                work_item.exclude();
                 continue;
             }
             // A link compares the batches of both clusters before it switches.

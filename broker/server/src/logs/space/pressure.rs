@@ -239,7 +239,7 @@ impl Partitions {
     fn roll_evictable(&self, log_dir: LogDirId) {
         for work_item in self.take_work_items(MaintenanceTask::Rolling, log_dir) {
             if self.policy(&work_item.hosted.id.topic, &work_item.config).min_ms.is_none() {
-                work_item.dismiss();
+                work_item.exclude();
                 continue;
             }
             let Ok(mut partition) = work_item.hosted.lock_briefly() else { continue };

@@ -77,7 +77,7 @@ impl Partitions {
         for work_item in work_items {
             let hosted = &work_item.hosted;
             if storage.limits(&hosted.id.topic).is_empty() {
-                work_item.dismiss();
+                work_item.exclude();
             } else if let Ok(footprint) =
                 hosted.lock_briefly().map(|partition| partition.log().footprint())
             {

@@ -24,7 +24,7 @@ impl FetchContext {
     /// Waits until the tenant may have the records of an attempt whose first batch exceeds its
     /// headroom. If that takes too long, the result has no records, and the client fetches again.
     pub(super) async fn await_oversize_permit(&mut self, mut attempt: Attempt) -> Attempt {
-        let bytes = attempt.charged_bytes();
+        let bytes = attempt.reserved_bytes();
         attempt.release_records();
         // A conversion makes several attempts, and must not wait for its own permit.
         self.oversize = None;
@@ -33,7 +33,7 @@ impl FetchContext {
         };
         let mut repeated = self.attempt_within(attempt.response_bytes_max);
         // Another partition may come first now, with an even larger batch.
-        if repeated.charged_bytes() > permit.bytes() {
+        if repeated.reserved_bytes() > permit.bytes() {
             repeated.release_records();
         } else {
             self.oversize = Some(permit);
@@ -126,14 +126,14 @@ impl FetchContext {
 
 impl Attempt {
     /// Returns the size of its records, including those that have yet to be read.
-    fn charged_bytes(&self) -> usize {
+    fn reserved_bytes(&self) -> usize {
         let read = self.results.iter().filter_map(|result| result.outcome.as_deref().ok());
         read.filter_map(|records| records.memory.as_ref()).map(Reservation::bytes).sum()
     }
 
     /// Returns whether its first batch exceeds the headroom of its tenant.
     pub(super) fn needs_oversize_permit(&self) -> bool {
-        self.charged_bytes() > self.response_bytes_max
+        self.reserved_bytes() > self.response_bytes_max
     }
 
     /// Drops the records, which would keep deleted files on the disk while the fetch waits. Returns

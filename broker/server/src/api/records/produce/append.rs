@@ -160,7 +160,7 @@ impl ProduceContext {
             Acks::Leader | Acks::None => return None,
         };
         let lease = &self.broker.node.peers.lease;
-        let unreachable = self.unreachable_nodes.get_or_init(|| lease.silence()).clone();
+        let unreachable = self.unreachable_nodes.get_or_init(|| lease.unreachable_nodes()).clone();
         Some(AcksAll { min_insync_replicas, unreachable, waiter: pending.waker() })
     }
 

@@ -217,7 +217,7 @@ impl Acquisition {
         while !*has_ended.borrow_and_update() && self.may_still_read(&queue_slots) {
             let is_last = Instant::now() >= self.deadline;
             let mut wake_at = self.deadline;
-            self.demand.records = self.allowance(&queue_slots);
+            self.demand.records = self.fair_record_limit(&queue_slots);
             for (partition_key, queue_slot) in &mut queue_slots {
                 if queue_slot
                     .as_ref()
@@ -272,7 +272,10 @@ impl Acquisition {
 
     /// Returns the number of records that this fetch may take. A slow member leaves the waiting
     /// ones their parts of the backlog.
-    fn allowance(&self, queue_slots: &[(PartitionKey, Result<QueueSlot, ErrorCode>)]) -> i64 {
+    fn fair_record_limit(
+        &self,
+        queue_slots: &[(PartitionKey, Result<QueueSlot, ErrorCode>)],
+    ) -> i64 {
         if self.records_max <= self.records_within_timeout {
             return self.records_max;
         }

@@ -1,4 +1,4 @@
-//! Exponential backoff with jitter, which several workers share, so that a store in trouble gets
+//! Exponential backoff with jitter, which several workers share, so that a failing store gets
 //! few requests, however many partitions wait.
 
 use std::time::Duration;

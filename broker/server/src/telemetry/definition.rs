@@ -67,9 +67,9 @@ pub struct Alias {
     pub compat: Compat,
     /// The name.
     pub name: &'static str,
-    /// The names of the labels. If empty, the row's labels are used.
+    /// The names of the labels. If empty, the metric's labels are used.
     pub labels: &'static [&'static str],
-    /// The type. If `None`, the row's type is used.
+    /// The type. If `None`, the metric's type is used.
     pub kind: Option<MetricKind>,
 }
 
@@ -100,7 +100,7 @@ pub(super) const fn exporter_as(name: &'static str, labels: &'static [&'static s
 
 /// A metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct MetricRow {
+pub struct MetricDefinition {
     /// The native name, or another program's name for the metric if it has no native name.
     pub name: &'static str,
     /// The set that the name belongs to; `None` if it is native.
@@ -117,14 +117,14 @@ pub struct MetricRow {
     pub help: &'static str,
 }
 
-impl MetricRow {
+impl MetricDefinition {
     /// Returns all labels.
     pub fn labels(&self) -> impl Iterator<Item = &'static str> {
         self.outer.iter().chain(self.inner).copied()
     }
 }
 
-/// Defines a struct of counted metrics, with a field for each row.
+/// Defines a struct of counted metrics, with a field for each one.
 macro_rules! counted {
     (
         $(#[doc = $about:expr])+
@@ -139,9 +139,9 @@ macro_rules! counted {
         pub struct $name { $( $(#[doc = $help])+ pub $field: $type, )+ }
 
         impl $name {
-            /// The rows of these metrics, in the order of the fields.
-            pub const ROWS: &'static [MetricRow] = &[
-                $(MetricRow {
+            /// The definitions of these metrics, in the order of the fields.
+            pub const DEFINITIONS: &'static [MetricDefinition] = &[
+                $(MetricDefinition {
                     name: $metric,
                     family: None,
                     kind: <$type as Metric>::KIND,
@@ -155,12 +155,12 @@ macro_rules! counted {
             /// Writes all metrics. `outer` holds the values of the struct's labels, such as the
             /// topic name.
             pub(in crate::telemetry) fn write(&self, outer: &[&str], page: &mut Page) {
-                let mut rows = Self::ROWS.iter();
-                $(self.$field.write(rows.next().expect("each field has a row"), outer, page);)+
+                let mut rest = Self::DEFINITIONS.iter();
+                $(self.$field.write(rest.next().expect("one for each field"), outer, page);)+
             }
 
-            /// Returns the [total](Metric::total) of each row.
-            pub fn row_totals(&self) -> Vec<u64> {
+            /// Returns the [total](Metric::total) of each metric.
+            pub fn metric_totals(&self) -> Vec<u64> {
                 vec![$(self.$field.total()),+]
             }
 
@@ -172,7 +172,7 @@ macro_rules! counted {
     };
 }
 
-/// Defines observed metrics: a constant for each row, and a list of all rows.
+/// Defines observed metrics: a constant for each one, and a list of all.
 macro_rules! observed {
     (
         $(
@@ -182,7 +182,7 @@ macro_rules! observed {
     ) => {
         $(
             $(#[doc = $help])+
-            pub const $name: MetricRow = MetricRow {
+            pub const $name: MetricDefinition = MetricDefinition {
                 name: $metric,
                 family: None,
                 kind: MetricKind::$kind,
@@ -194,7 +194,7 @@ macro_rules! observed {
         )+
 
         /// All observed metrics, in the order of the document.
-        pub const OBSERVED: &[MetricRow] = &[$($name,)+];
+        pub const OBSERVED: &[MetricDefinition] = &[$($name,)+];
     };
 }
 
@@ -208,7 +208,7 @@ macro_rules! foreign {
     ) => {
         $(
             $(#[doc = $help])+
-            pub const $name: MetricRow = MetricRow {
+            pub const $name: MetricDefinition = MetricDefinition {
                 name: $metric,
                 family: Some(Compat::$compat),
                 kind: MetricKind::$kind,
@@ -220,7 +220,7 @@ macro_rules! foreign {
         )+
 
         /// All these metrics, in the order of the document.
-        pub const FOREIGN: &[MetricRow] = &[$($name,)+];
+        pub const FOREIGN: &[MetricDefinition] = &[$($name,)+];
     };
 }
 

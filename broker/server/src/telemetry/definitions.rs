@@ -7,14 +7,15 @@ use protocol::extension::Limit;
 
 use super::choices::{CloseReason, MemoryCategory, RefuseReason};
 use super::counter::{Counter, Gauge, ShardedCounter};
+use super::definition::{
+    MetricDefinition, MetricKind, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped,
+    observed,
+};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
 use super::histogram::Histogram;
 use super::page::Page;
 use super::queues::{self, QueueMetrics};
-use super::row::{
-    MetricKind, MetricRow, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped, observed,
-};
 use super::traffic::TrafficCounter;
 
 counted! {
@@ -466,15 +467,15 @@ observed! {
     PROCESS_THREADS: Gauge [] = "process_threads";
 }
 
-/// Returns all rows, in the order of the document.
-pub fn all() -> impl Iterator<Item = &'static MetricRow> {
-    Totals::ROWS
+/// Returns all definitions, in the order of the document.
+pub fn all() -> impl Iterator<Item = &'static MetricDefinition> {
+    Totals::DEFINITIONS
         .iter()
-        .chain(ListenerMetrics::ROWS)
-        .chain(TopicMetrics::ROWS)
-        .chain(QueueMetrics::ROWS)
+        .chain(ListenerMetrics::DEFINITIONS)
+        .chain(TopicMetrics::DEFINITIONS)
+        .chain(QueueMetrics::DEFINITIONS)
         .chain(queues::OBSERVED)
-        .chain(LinkMetrics::ROWS)
+        .chain(LinkMetrics::DEFINITIONS)
         .chain(OBSERVED)
         .chain(FOREIGN)
 }
@@ -488,26 +489,30 @@ mod tests {
     #[test]
     fn metric_names_are_valid_and_unique() {
         let mut names = BTreeSet::new();
-        for row in all() {
-            for name in [row.name].into_iter().chain(row.aliases.iter().map(|alias| alias.name)) {
+        for definition in all() {
+            for name in [definition.name]
+                .into_iter()
+                .chain(definition.aliases.iter().map(|alias| alias.name))
+            {
                 assert!(names.insert(name), "duplicate name {name}");
                 assert!(
                     name.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == b'_'),
                     "{name}"
                 );
             }
-            for alias in row.aliases.iter().filter(|alias| !alias.labels.is_empty()) {
-                assert_eq!(alias.labels.len(), row.labels().count(), "{}", alias.name);
+            for alias in definition.aliases.iter().filter(|alias| !alias.labels.is_empty()) {
+                assert_eq!(alias.labels.len(), definition.labels().count(), "{}", alias.name);
             }
-            let is_ours = row.name.starts_with("sapwood_") || row.name.starts_with("process_");
-            assert_eq!(is_ours, row.family.is_none(), "{}", row.name);
+            let is_ours =
+                definition.name.starts_with("sapwood_") || definition.name.starts_with("process_");
+            assert_eq!(is_ours, definition.family.is_none(), "{}", definition.name);
             assert_eq!(
-                row.kind == MetricKind::Counter,
-                row.name.ends_with("_total"),
+                definition.kind == MetricKind::Counter,
+                definition.name.ends_with("_total"),
                 "{}",
-                row.name
+                definition.name
             );
-            assert!(row.help.trim().ends_with('.'), "{}", row.name);
+            assert!(definition.help.trim().ends_with('.'), "{}", definition.name);
         }
     }
 }
