@@ -26,7 +26,7 @@ use crate::process::wait;
 
 const CORRELATION_ID: i32 = 7;
 /// Long enough for a machine that is compiling at the same time.
-const ANSWER_LIMIT: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A connection to a broker.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl RawClient {
     /// Connects to a broker.
     pub fn connect(address: SocketAddr) -> Self {
         let stream = TcpStream::connect(address).expect("the broker accepts");
-        stream.set_read_timeout(Some(ANSWER_LIMIT)).expect("a read timeout");
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).expect("a read timeout");
         stream.set_nodelay(true).expect("set TCP_NODELAY");
         Self(stream)
     }
@@ -65,7 +65,7 @@ impl RawClient {
     ) -> ConsumerGroupHeartbeatResponse {
         let find = FindCoordinatorRequest::default().with_key(member.group_id.0.clone());
         let not_yet = [ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable];
-        let joined = wait::until("a coordinator", ANSWER_LIMIT, || {
+        let joined = wait::until("a coordinator", RESPONSE_TIMEOUT, || {
             self.call(3, &find);
             let response = self.call(1, member);
             let waits = not_yet.iter().chain([&ErrorCode::NotCoordinator]);

@@ -98,8 +98,8 @@ impl ChaosTest {
             let hosts = self.lab.machines.iter().map(|machine| machine.host);
             hosts.map(|host| self.lab.run_cli_via(host, &["cluster", "health"])).collect()
         };
-        let is_well = || health().iter().all(|output| output.code == Some(0)).then_some(());
-        wait::until("every broker to report a healthy cluster", HEALED_MAX, is_well)
+        let is_healthy = || health().iter().all(|output| output.code == Some(0)).then_some(());
+        wait::until("every broker to report a healthy cluster", HEALED_MAX, is_healthy)
             .unwrap_or_else(|late| {
                 let output: BTreeSet<String> =
                     health().into_iter().map(|one| one.out + &one.err).collect();

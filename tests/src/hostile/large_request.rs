@@ -125,10 +125,10 @@ impl LargeRequest {
             return writer.out;
         }
         // DescribeCluster has one flag, and then one tagged field.
-        let mut carrier = vec![0, 1];
-        varint::write_u32(&mut carrier, self.api as u32);
-        varint::write_u32(&mut carrier, writer.out.len() as u32);
-        [carrier, writer.out].concat()
+        let mut tagged_field_header = vec![0, 1];
+        varint::write_u32(&mut tagged_field_header, self.api as u32);
+        varint::write_u32(&mut tagged_field_header, writer.out.len() as u32);
+        [tagged_field_header, writer.out].concat()
     }
 
     /// Encodes the whole frame. The arguments are those of [`Self::body`].

@@ -109,7 +109,7 @@ impl Tenant {
     /// the status of an HTTP response.
     pub fn call(&mut self, attack: &Attack, request: &[u8]) -> Option<u16> {
         if let Attack::Route(_) = attack {
-            return routes::visit(self.ports.http, request);
+            return routes::send_request(self.ports.http, request);
         }
         let mut client = self.client.take().unwrap_or_else(|| self.log_in());
         self.client = client.try_send(request).map(|_| client);

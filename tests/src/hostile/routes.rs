@@ -113,7 +113,7 @@ pub(super) fn token(address: SocketAddr) -> String {
 
 /// Sends an encoded request, and reads the whole response, or a live view up to its first event.
 /// Returns the status.
-pub(super) fn visit(address: SocketAddr, request: &[u8]) -> Option<u16> {
+pub(super) fn send_request(address: SocketAddr, request: &[u8]) -> Option<u16> {
     let mut stream = RawClient::connect(address).into_stream();
     let (first, rest) = request.split_at(request.iter().position(|byte| *byte == b'\n')? + 1);
     stream.write_all(&[first, b"connection: close\r\n".as_slice(), rest].concat()).ok()?;

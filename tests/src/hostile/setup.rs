@@ -52,7 +52,7 @@ pub struct Ports {
 impl Ports {
     /// Enables ACLs and the schema registry, and adds the listener for users and the HTTP port.
     pub fn configure(properties: &mut Properties) -> Self {
-        let logins = acls::guard(properties).parse().expect("an address");
+        let logins = acls::enable_acls(properties).parse().expect("an address");
         let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         properties.set("http.listener", &http.to_string());
         properties.set("schema.registry.enable", "true");

@@ -37,7 +37,7 @@ impl Azurite {
             .arg(installed.join("node_modules/azurite/dist/src/blob/main.js"))
             .args(["--blobHost", "127.0.0.1", "--blobPort", &address.port().to_string()])
             .args(["--inMemoryPersistence", "--skipApiVersionCheck", "--disableTelemetry"]);
-        let child = Child::start("Azurite", &mut command, &dir.path().join("said"))?;
+        let child = Child::start("Azurite", &mut command, &dir.path().join("output.log"))?;
         let serving = wait::until("Azurite to serve", LIMIT, || http::get(address, "/").ok());
         ensure!(serving.is_ok(), "{serving:?}: {}", child.output_tail());
         create_container(address)?;

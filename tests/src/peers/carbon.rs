@@ -67,7 +67,7 @@ impl Carbon {
             "start",
         ]);
         command.env("GRAPHITE_ROOT", dir.path());
-        let mut child = Child::start("carbon-cache", &mut command, &dir.path().join("said"))?;
+        let mut child = Child::start("carbon-cache", &mut command, &dir.path().join("output.log"))?;
         let listens = wait::until("Carbon", LIMIT, || match child.ended() {
             Some(_) => Some(false),
             None => TcpStream::connect(address).is_ok().then_some(true),

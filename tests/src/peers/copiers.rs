@@ -20,7 +20,7 @@ const NAMES: [&str; 2] = ["one", "two"];
 /// name.
 type MakeCommand = fn(&str, &str) -> Command;
 
-/// Two copiers. [`Copiers::revive`] restarts one that has died or has given up.
+/// Two copiers. [`Copiers::restart_exited`] restarts one that has died or has given up.
 #[derive(Debug)]
 pub struct Copiers {
     packages: PathBuf,
@@ -83,7 +83,7 @@ impl Copiers {
     }
 
     /// Restarts the copiers that have ended.
-    pub fn revive(&mut self) {
+    pub fn restart_exited(&mut self) {
         for (which, name) in NAMES.iter().enumerate() {
             if self.running[which].ended().is_some() {
                 self.running[which] = self.start(name);
@@ -94,7 +94,7 @@ impl Copiers {
 
     /// Checks that no copier has ever given up.
     pub fn assert_never_restarted(&mut self) {
-        self.revive();
+        self.restart_exited();
         assert_eq!(self.restarts, 0, "a copier has exited with an error");
     }
 
@@ -105,7 +105,7 @@ impl Copiers {
         let mut copied = 0;
         while copied < records {
             let more = wait::until("more records to be copied", LIMIT, || {
-                self.revive();
+                self.restart_exited();
                 self.run(&["count"]).trim().parse().ok().filter(|count| *count > copied)
             });
             copied = more.unwrap_or_else(|error| panic!("{copied} of {records} records: {error}"));

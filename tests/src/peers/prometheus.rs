@@ -91,7 +91,7 @@ impl Prometheus {
             .current_dir(dir.path())
             .args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"]);
         command.arg(format!("--web.listen-address={address}"));
-        let child = Child::start("prometheus", &mut command, &dir.path().join("said"))?;
+        let child = Child::start("prometheus", &mut command, &dir.path().join("output.log"))?;
         let mut prometheus = Self { child, address, _dir: dir };
         let scraped = wait::until("a few scrapes", LIMIT, || {
             if prometheus.child.ended().is_some() {

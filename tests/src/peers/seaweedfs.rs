@@ -61,7 +61,7 @@ impl SeaweedFs {
             command.arg(format!("-{part}.port={port}"));
             command.arg(format!("-{part}.port.grpc={}", free_port()));
         }
-        let child = Child::start("SeaweedFS", &mut command, &dir.path().join("said"))?;
+        let child = Child::start("SeaweedFS", &mut command, &dir.path().join("output.log"))?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, s3));
         let serving = wait::until("SeaweedFS to serve", LIMIT, || http::get(address, "/").ok());
         ensure!(serving.is_ok(), "{serving:?}: {}", child.output_tail());

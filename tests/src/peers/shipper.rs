@@ -141,7 +141,7 @@ fn operations(output: &str) -> Vec<Operation> {
 impl History {
     /// Returns the acknowledged lines that a topic lacks, and the number of lines that it has more
     /// than once. `topic` has one value in each line.
-    pub fn lost_and_doubled(&self, topic: &str) -> (Vec<Operation>, usize) {
+    pub fn lost_and_duplicated(&self, topic: &str) -> (Vec<Operation>, usize) {
         let mut copies: BTreeMap<u64, usize> = BTreeMap::new();
         for line in topic.lines() {
             if let Some(number) = line.strip_prefix(self.library.name()) {

@@ -13,7 +13,7 @@ pub struct Cluster {
     /// The controller-only nodes.
     pub controllers: Vec<Child>,
     /// The controllers' addresses, for nodes that join.
-    known: String,
+    controller_addresses: String,
     _dir: TempDir,
 }
 
@@ -51,8 +51,8 @@ impl Cluster {
 
     fn empty() -> Result<Self> {
         let dir = TempDir::new().context("a directory for the nodes")?;
-        let known = String::new();
-        Ok(Self { brokers: Vec::new(), controllers: Vec::new(), known, _dir: dir })
+        let controller_addresses = String::new();
+        Ok(Self { brokers: Vec::new(), controllers: Vec::new(), controller_addresses, _dir: dir })
     }
 
     /// Starts a single broker, which others may join. Its `__consumer_offsets` topic will have
@@ -61,7 +61,7 @@ impl Cluster {
         let mut cluster = Self::empty()?;
         cluster.join("broker,controller")?;
         let first = cluster.brokers[0].properties();
-        cluster.known = first.get("controller.quorum.bootstrap.servers").to_owned();
+        cluster.controller_addresses = first.get("controller.quorum.bootstrap.servers").to_owned();
         Ok(cluster)
     }
 
@@ -70,7 +70,7 @@ impl Cluster {
         let mut cluster = Self::empty()?;
         let at = || format!("127.0.0.1:{}", free_port());
         let addresses = [at(), at(), at()];
-        cluster.known = addresses.join(",");
+        cluster.controller_addresses = addresses.join(",");
         for (id, address) in (101..).zip(addresses) {
             let mut properties = cluster.properties(id, "controller")?;
             let listener = format!("CONTROLLER://{address}");
@@ -102,15 +102,15 @@ impl Cluster {
             .set("node.id", &id.to_string())
             .set("process.roles", roles)
             .set("offsets.topic.replication.factor", "3");
-        if !self.known.is_empty() {
-            properties.set("controller.quorum.bootstrap.servers", &self.known);
+        if !self.controller_addresses.is_empty() {
+            properties.set("controller.quorum.bootstrap.servers", &self.controller_addresses);
         }
         Ok(properties)
     }
 
     /// The addresses of the controller-only nodes.
     pub fn controllers_at(&self) -> Vec<String> {
-        self.known.split(',').map(str::to_owned).collect()
+        self.controller_addresses.split(',').map(str::to_owned).collect()
     }
 
     /// The bootstrap addresses for clients.
@@ -163,6 +163,11 @@ impl NewCluster {
             });
             joined.collect::<Result<Vec<_>>>()
         })?;
-        Ok(Cluster { brokers, controllers: Vec::new(), known: String::new(), _dir: dir })
+        Ok(Cluster {
+            brokers,
+            controllers: Vec::new(),
+            controller_addresses: String::new(),
+            _dir: dir,
+        })
     }
 }

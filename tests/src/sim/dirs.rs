@@ -36,7 +36,7 @@ pub(super) async fn replace_all(
     let controllers = world.shape.controllers();
     let is_controller = controllers.contains(&process.id);
     let is_last = is_controller && (controllers.len() == 1 || fleet.has_lost_a_controller);
-    if is_last || !world.durability.give_up(world, process.id, None) {
+    if is_last || !world.durability.allow_replica_loss(world, process.id, None) {
         return false;
     }
     fleet.has_lost_a_controller |= is_controller;
@@ -93,7 +93,7 @@ pub(super) async fn replace(
         let _ = timeout(Duration::from_secs(1), admin.unregister_broker(process.id)).await;
     }
     let backup = process.backup(&dir).filter(|_| is_old);
-    if is_old && backup.is_none() || !world.durability.give_up(world, process.id, None) {
+    if is_old && backup.is_none() || !world.durability.allow_replica_loss(world, process.id, None) {
         return false;
     }
     process.die(Crash::PowerCut);
@@ -122,7 +122,7 @@ pub(super) async fn lose_partition(
     let process = &mut fleet.processes[victim];
     let subdirs: Vec<PathBuf> =
         world.shape.dirs().flat_map(|dir| partitions(&process.disk.any(), &dir)).collect();
-    if subdirs.is_empty() || !world.durability.give_up(world, process.id, None) {
+    if subdirs.is_empty() || !world.durability.allow_replica_loss(world, process.id, None) {
         return false;
     }
     process.die(Crash::Killed);
@@ -159,7 +159,7 @@ pub(super) async fn lose_last(
     while Instant::now() < limit && !leads_alone() {
         fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
     }
-    let is_lost = leads_alone() && world.durability.give_up(world, id, Some(METRICS));
+    let is_lost = leads_alone() && world.durability.allow_replica_loss(world, id, Some(METRICS));
     if is_lost {
         let process = &mut fleet.processes[victim];
         process.die(Crash::Killed);

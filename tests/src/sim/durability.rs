@@ -1,8 +1,8 @@
-//! Durability, the most important invariant: every replica that the controller counts on has all
-//! [guaranteed](super::guaranteed) data on its disk. Guaranteed data means records that were acknowledged
-//! with `acks=all`, committed offsets, and transaction markers.
+//! Durability, the most important invariant: every replica that the controller may elect has all
+//! [guaranteed](super::guaranteed) data on its disk. Guaranteed data means records that were
+//! acknowledged with `acks=all`, committed offsets, and transaction markers.
 //!
-//! The controller counts on the members of the ISR, any of which it may elect at any moment, and on
+//! At any moment, the controller may elect a member of the ISR or one of
 //! the eligible leader replicas (KIP-966). This module reads their disks directly, as a power cut
 //! would leave them, whether their brokers run or not. It therefore detects a loss as soon as the
 //! loss becomes possible, before a replica without the records is elected and the last good copy is
@@ -188,7 +188,7 @@ impl Durability {
     ///
     /// The [metrics topic](METRICS) is an exception. If it loses its last complete replica, the operator
     /// elects an incomplete one, and only the records of the best remaining replica must survive.
-    pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
+    pub(super) fn allow_replica_loss(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let image = world.metadata.image();
         let mut state = self.state.lock();
         // This check does not follow topics into the trash, and the tenant is about to bring one
@@ -208,8 +208,10 @@ impl Durability {
                 if held.leader == Some(id) {
                     led.push(of.clone());
                 }
-                let is_whole = |other: &NodeId| *other != id && !exempt.contains_key(other);
-                if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
+                let is_complete = |other: &NodeId| *other != id && !exempt.contains_key(other);
+                if held.replicas.contains(&id)
+                    && !electable_replicas(held).any(|(one, _)| is_complete(&one))
+                {
                     last.push((of, held));
                 }
                 // The controller may already have decided to remove the old replicas of a
@@ -218,7 +220,7 @@ impl Durability {
                 let mut target = held.replicas.iter().filter(|one| !removing.contains(one));
                 if !removing.is_empty()
                     && target.clone().any(|one| *one == id)
-                    && !target.any(is_whole)
+                    && !target.any(is_complete)
                 {
                     return false;
                 }
@@ -318,9 +320,10 @@ impl State {
                 *last_seen = Some(Partition::clone(partition));
                 world.log_event(Event::Note(format!("{}: {of} is {partition:?}", world.name)));
             }
-            let counted = || counted_on(partition).filter(|(id, _)| !self.exempt.contains_key(id));
-            complete.retain(|id| counted().any(|(other, _)| other == *id));
-            for (id, standing) in counted() {
+            let electable =
+                || electable_replicas(partition).filter(|(id, _)| !self.exempt.contains_key(id));
+            complete.retain(|id| electable().any(|(other, _)| other == *id));
+            for (id, membership) in electable() {
                 let is_new = complete.insert(id);
                 if !is_new && !all {
                     continue;
@@ -332,7 +335,7 @@ impl State {
                 guaranteed.expire(world.history.now());
                 if let Some(missing) = guaranteed.missing_in(log, of) {
                     return Some(format!(
-                        "broker {id} is {standing}, but its disk lacks {missing} of {of}: {partition:?}"
+                        "broker {id} is {membership}, but its disk lacks {missing} of {of}: {partition:?}"
                     ));
                 }
                 ended.extend(markers(log));
@@ -351,7 +354,7 @@ impl State {
 }
 
 /// Returns the replicas that may lead without an unclean election, each with the reason.
-fn counted_on(partition: &Partition) -> impl Iterator<Item = (NodeId, &'static str)> {
+fn electable_replicas(partition: &Partition) -> impl Iterator<Item = (NodeId, &'static str)> {
     let in_sync = partition.isr.iter().map(|id| (*id, "in sync"));
     in_sync.chain(partition.eligible.iter().map(|id| (*id, "eligible")))
 }

@@ -176,8 +176,8 @@ impl Network {
         let links = std::mem::take(&mut state.links);
         let live = links.into_iter().filter(|link| !link.task.is_finished());
         let (cut, kept): (Vec<_>, Vec<_>) = live.partition(|link| {
-            let concerns = |host| link.routes.iter().any(|route| route.from == host);
-            of.is_none_or(concerns) && state.rng.random_bool(share)
+            let is_affected = |host| link.routes.iter().any(|route| route.from == host);
+            of.is_none_or(is_affected) && state.rng.random_bool(share)
         });
         for link in cut.iter() {
             link.task.abort();

@@ -41,8 +41,9 @@ pub fn check_seeds(
 /// Checks that two runs of a seed are identical.
 pub fn assert_repeatable(seed: u64, scale: Scale) {
     let [first, second] = [run(seed, scale), run(seed, scale)];
-    let parted = first.events.iter().zip(&second.events).find(|(one, other)| one != other);
-    assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");
+    let first_difference =
+        first.events.iter().zip(&second.events).find(|(one, other)| one != other);
+    assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {first_difference:?}");
 }
 
 /// The number of failed runs to report. After that many failures, no more runs are started.

@@ -229,8 +229,8 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
         matches!(&described[..], [(_, Ok(group))] if group.state == "PreparingRebalance")
     })
     .await;
-    let heard = wait::now();
-    while heard.elapsed() < 4 * options().heartbeat_interval {
+    let began = wait::now();
+    while began.elapsed() < 4 * options().heartbeat_interval {
         poll_once(&mut leaver, &leavers).await;
     }
     client.write(numbered(&topic, 0, 40)).await.expect("records are written");

@@ -120,7 +120,7 @@ fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
 }
 
 /// Checks what must hold for every entry.
-fn is_sane(entry: &Entry) {
+fn assert_consistent(entry: &Entry) {
     let name = &entry.name;
     let synonyms = &entry.synonyms;
     assert!((1..=9).contains(&entry.config_type), "{name} has type {}", entry.config_type);
@@ -129,15 +129,15 @@ fn is_sane(entry: &Entry) {
     let order: Vec<i8> = synonyms.iter().map(|synonym| synonym.source).collect();
     assert!(order.is_sorted(), "{name}: {synonyms:?}");
     let first = synonyms.first();
-    let strongest = first.map_or(source::DEFAULT, |synonym| synonym.source);
-    assert_eq!(entry.config_source, strongest, "{name}: {synonyms:?}");
+    let effective_source = first.map_or(source::DEFAULT, |synonym| synonym.source);
+    assert_eq!(entry.config_source, effective_source, "{name}: {synonyms:?}");
     if let Some(own) = first.filter(|synonym| synonym.name == *name) {
         assert_eq!(own.value, entry.value, "{name}: {synonyms:?}");
     }
 }
 
 /// The synonyms of an entry as text, `key=value source`, in order of precedence.
-fn story(entry: &Entry) -> Vec<String> {
+fn synonym_lines(entry: &Entry) -> Vec<String> {
     let line = |synonym: &DescribeConfigsSynonym| {
         let value = synonym.value.as_ref().map_or("null", |value| value.as_str());
         format!("{}={value} {}", synonym.name, synonym.source)
@@ -151,7 +151,7 @@ async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
     let all = fixture.all(TOPIC, "asked").await;
     are_kafkas_and_our_own(&all, "topic");
     for (key, entry) in &all {
-        is_sane(entry);
+        assert_consistent(entry);
         assert!(!entry.read_only && !entry.is_sensitive, "{key} must be writable and not secret");
         let expected = match key.as_str() {
             "max.message.bytes" => source::TOPIC,
@@ -164,11 +164,11 @@ async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
     // Kafka omits a value that was set in another unit, and reports `retention.ms` as a default. We
     // report its real source.
     assert_eq!(
-        story(&all["retention.ms"]),
+        synonym_lines(&all["retention.ms"]),
         ["log.retention.hours=2 4", "log.retention.hours=168 5"]
     );
     assert_eq!(
-        story(&all["max.message.bytes"]),
+        synonym_lines(&all["max.message.bytes"]),
         ["max.message.bytes=2000000 1", "message.max.bytes=1048588 5"]
     );
 }
@@ -192,8 +192,8 @@ async fn the_most_specific_setting_applies_to_a_topic() {
         let taken = async || retention().await.value.as_deref() == Some(value);
         wait::until_async("the new value to take effect", LIMIT, taken).await.expect("in time");
         let retention = retention().await;
-        assert_eq!(story(&retention), expected);
-        is_sane(&retention);
+        assert_eq!(synonym_lines(&retention), expected);
+        assert_consistent(&retention);
     }
 }
 
@@ -202,7 +202,7 @@ async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
     let fixture = Fixture::begin().await;
     let all = fixture.all(BROKER, "1").await;
     are_kafkas_and_our_own(&all, "broker");
-    all.values().for_each(is_sane);
+    all.values().for_each(assert_consistent);
     for (key, value) in [("log.retention.hours", "2"), ("num.partitions", "3"), ("node.id", "1")] {
         let entry = &all[key];
         assert_eq!(
@@ -214,7 +214,11 @@ async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
     }
     let unset = &all["log.retention.ms"];
     assert!(!unset.read_only, "it can be changed at run time");
-    assert_eq!((&unset.value, story(unset)), (&None, vec![]), "the file sets it in another unit");
+    assert_eq!(
+        (&unset.value, synonym_lines(unset)),
+        (&None, vec![]),
+        "the file sets it in another unit"
+    );
     assert!(all.values().any(|entry| entry.is_sensitive), "some keys must be secret");
     assert_eq!(fixture.all(BROKER, "").await.len(), 0, "no cluster-wide default is set");
     fixture.set(Resource::Broker(None), "log.retention.ms", "3000000").await;
@@ -227,7 +231,7 @@ async fn describing_a_group_returns_kafkas_configs() {
     let fixture = Fixture::begin().await;
     let all = fixture.all(GROUP, "readers").await;
     are_kafkas_and_our_own(&all, "group");
-    all.values().for_each(is_sane);
+    all.values().for_each(assert_consistent);
     fixture.set(Resource::Group("readers".into()), "consumer.session.timeout.ms", "50000").await;
     let timeout = &fixture.all(GROUP, "readers").await["consumer.session.timeout.ms"];
     assert_eq!((timeout.value.as_deref(), timeout.config_source), (Some("50000"), source::GROUP));

@@ -18,11 +18,11 @@ fn the_commands_of_the_readme_work_with_each_mode_after_each_other() {
     let modes = modes();
     let mut reader = Reader::new(Laptop::with_free_ports());
     for index in [0, 1, 2, 0, 2, 1, 0] {
-        reader.visit(&modes[index]);
+        reader.run_session(&modes[index]);
     }
 }
 
-/// [`Reader::visit`] checks the same for each mode of `dev`.
+/// [`Reader::run_session`] checks the same for each mode of `dev`.
 #[test]
 fn a_server_says_once_that_it_is_not_optimized() {
     let laptop = Laptop::with_free_ports();

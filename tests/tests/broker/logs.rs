@@ -27,7 +27,7 @@ fn lines(text: &str) -> Vec<Value> {
 }
 
 /// Returns whether the line reports the end of a connection.
-fn tells_of_a_connection(line: &Value) -> bool {
+fn is_connection_end(line: &Value) -> bool {
     line["log.logger"] == "broker::net::listener" && line["message"] == "connection ended"
 }
 
@@ -65,8 +65,8 @@ fn the_text_format_works_without_a_terminal() {
     let file = properties.write().expect("the file");
     let mut command = sapwood_command().expect("the binary");
     command.args(["server", "start", "--log-format", "text", "--config"]).arg(file);
-    let mut child =
-        Child::start("sapwood", &mut command, &dir.path().join("said")).expect("sapwood starts");
+    let mut child = Child::start("sapwood", &mut command, &dir.path().join("output.log"))
+        .expect("sapwood starts");
     let serves = || is_serving(properties.address()).then_some(());
     wait::until("the broker to serve", LIMIT, serves).expect("in time");
     child.stop(LIMIT).expect("a clean shutdown");
@@ -93,19 +93,21 @@ fn level_of(broker: &Sapwood, logger: &str) -> String {
 #[test]
 fn log_levels_can_be_changed_at_run_time() {
     let mut broker = Sapwood::start().expect("a broker");
-    let heard = |broker: &mut Sapwood| {
-        lines(&broker.child().output()).iter().filter(|line| tells_of_a_connection(line)).count()
+    let logged_connections = |broker: &mut Sapwood| {
+        lines(&broker.child().output()).iter().filter(|line| is_connection_end(line)).count()
     };
     assert_eq!(level_of(&broker, "broker::net"), "INFO");
-    assert_eq!(heard(&mut broker), 0, "connections are not logged at INFO");
+    assert_eq!(logged_connections(&mut broker), 0, "connections are not logged at INFO");
     let change = |broker: &Sapwood, verb: &str, what: &str| {
         let printed = run(broker, &["cluster", "config", verb, "--broker", "1", "--loggers", what]);
         assert_eq!(printed.code, Some(0), "{}", printed.err);
     };
     change(&broker, "set", "broker::net=DEBUG");
     assert_eq!(level_of(&broker, "broker::net"), "DEBUG");
-    wait::until("a connection to be logged", LIMIT, || (heard(&mut broker) > 0).then_some(()))
-        .expect("in time");
+    wait::until("a connection to be logged", LIMIT, || {
+        (logged_connections(&mut broker) > 0).then_some(())
+    })
+    .expect("in time");
     change(&broker, "unset", "broker::net");
     assert_eq!(level_of(&broker, "broker::net"), "INFO");
     change(&broker, "set", "root=ERROR");

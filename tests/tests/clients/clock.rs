@@ -188,18 +188,18 @@ impl Fixture {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
-    let mut life = Fixture::begin().await;
-    life.works_at(0).await;
-    life.works_at(DAY).await;
-    life.works_at(0).await;
-    life.works_at(-DAY).await;
-    life.a_silent_member_is_given_up().await;
-    life.old_files_are_removed();
-    life.nothing_is_missing().await;
-    life.broker.kill();
-    life.broker.restart().expect("the broker restarts with an earlier clock");
-    life.nothing_is_missing().await;
-    life.commits_are_kept().await;
+    let mut fixture = Fixture::begin().await;
+    fixture.works_at(0).await;
+    fixture.works_at(DAY).await;
+    fixture.works_at(0).await;
+    fixture.works_at(-DAY).await;
+    fixture.a_silent_member_is_given_up().await;
+    fixture.old_files_are_removed();
+    fixture.nothing_is_missing().await;
+    fixture.broker.kill();
+    fixture.broker.restart().expect("the broker restarts with an earlier clock");
+    fixture.nothing_is_missing().await;
+    fixture.commits_are_kept().await;
 }
 
 /// Before, the hour for the topic's owner counted from the wrong date, and had passed at the next

@@ -71,15 +71,15 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         "file": path, "topic": TOPIC,
     });
     workers[0].configure(CONNECTOR, &configuration.to_string()).expect("a connector");
-    for turn in 0..ROUNDS {
+    for iteration in 0..ROUNDS {
         let at = wait::until("the task to run", LIMIT, || running(&workers)).expect("in time");
         let before = write();
         let child = &mut workers[at].child;
-        match turn % 2 {
+        match iteration % 2 {
             0 => child.kill(),
             _ => signal::freeze(child.pid()),
         }
-        let broker = &mut cluster.brokers[turn % 3];
+        let broker = &mut cluster.brokers[iteration % 3];
         broker.kill();
         write();
         broker.restart().expect("the broker restarts");
@@ -88,8 +88,10 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
             (committed().len() > before).then_some(())
         };
         wait::until("the other worker to take over", LIMIT, has_progressed).expect("in time");
-        match turn % 2 {
-            0 => workers[at] = start(&connect, bootstrap, dir.path(), &format!("again-{turn}")),
+        match iteration % 2 {
+            0 => {
+                workers[at] = start(&connect, bootstrap, dir.path(), &format!("again-{iteration}"))
+            }
             _ => signal::thaw(workers[at].child.pid()),
         }
         // A resumed worker believes that it still runs its old task, until it hears from the

@@ -207,8 +207,8 @@ min-distance=1
     read();
     let mut command = root.command("usr/bin/Burrow");
     command.arg("-config-dir").arg(dir.path());
-    let burrow =
-        Child::start("Burrow", &mut command, &dir.path().join("said")).expect("Burrow starts");
+    let burrow = Child::start("Burrow", &mut command, &dir.path().join("output.log"))
+        .expect("Burrow starts");
     let url = format!("http://127.0.0.1:{http}/v3/kafka/local/consumer/readers/lag");
     let lag = |wanted: u64| {
         let reached = wait::until(&format!("a lag of {wanted}"), LIMIT, || {

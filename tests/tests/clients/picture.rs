@@ -7,7 +7,7 @@ use sapwood_tests::peers::browser_script;
 use sapwood_tests::process::{run_checked, target_dir, wait, workspace};
 
 /// The time that the chart of the lag covers.
-const EXPOSURE: Duration = Duration::from_secs(300);
+const CHART_PERIOD: Duration = Duration::from_secs(300);
 
 /// With `SAPWOOD_REGENERATE`, it replaces `docs/console.png`.
 #[test]
@@ -20,7 +20,7 @@ fn the_picture_of_the_readme_shows_records_and_lag() {
     let mut browser = browser_script("console_picture.js").expect("a browser");
     let laptop = Laptop::with_free_ports();
     let demo = laptop.start("dev --demo");
-    wait::pause(EXPOSURE);
+    wait::pause(CHART_PERIOD);
     browser.arg(demo.fact("console")).arg(picture);
     run_checked("the browser", &mut browser, Duration::from_secs(300)).expect("a picture");
     demo.stop();

@@ -13,7 +13,7 @@ use sapwood_tests::process::{
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(180);
-/// A number that the application's own feed does not reach.
+/// A number that the application's own input does not reach.
 const AFTER_THE_RESTORE: usize = 1_000_000;
 
 /// Starts `tests/peers/groups/TwoStages.java`, with its state and its output in `dir`.

@@ -50,7 +50,7 @@ async fn serializers_of_four_languages_read_each_other_although_the_leader_is_ki
 fn serializers_log_in_with_the_password_of_a_user_of_the_cluster() {
     install_all();
     let broker = Sapwood::start_with(|properties| {
-        acls::guard(properties);
+        acls::enable_acls(properties);
         enable(properties);
     });
     let broker = broker.expect("a broker");

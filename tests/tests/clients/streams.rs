@@ -11,7 +11,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 const SECONDS: u32 = 60;
 
 /// Shortens the intervals of streams groups.
-fn hurry(properties: &mut Properties) {
+fn short_timeouts(properties: &mut Properties) {
     properties
         .set("group.streams.initial.rebalance.delay.ms", "0")
         .set("group.streams.min.heartbeat.interval.ms", "500")
@@ -20,7 +20,7 @@ fn hurry(properties: &mut Properties) {
 
 /// This test cannot run against Apache Kafka, which assigns no warm-ups.
 fn in_streams_groups(version: &str, scenarios: &[&str]) {
-    let broker = Sapwood::start_with(hurry).expect("a broker");
+    let broker = Sapwood::start_with(short_timeouts).expect("a broker");
     let peer = Peer::with_streams(version, "StreamsGroups").expect("the peer");
     let scenarios: Vec<_> = scenarios.iter().map(ToString::to_string).collect();
     peer.run_on(&broker.address().to_string(), Path::new(""), "", &scenarios)
@@ -73,7 +73,7 @@ fn survives(version: &str, protocol: &str) {
     // Before Kafka 4, the driver closes all windows with a record dated two days ahead, which
     // brokers now refuse by default (KIP-1030).
     let mut cluster = Cluster::start_with(3, |_, properties| {
-        hurry(properties);
+        short_timeouts(properties);
         properties
             .set("log.message.timestamp.after.max.ms", &i64::MAX.to_string())
             .set("group.streams.min.session.timeout.ms", "6000")
@@ -89,14 +89,14 @@ fn survives(version: &str, protocol: &str) {
     let start =
         |name| streams.process(name, protocol, dir.path()).expect("a process of the application");
     let mut processes = names.map(start);
-    for turn in 0..4 {
+    for iteration in 0..4 {
         wait::pause(Duration::from_secs(10));
-        let broker = &mut cluster.brokers[turn % 3];
+        let broker = &mut cluster.brokers[iteration % 3];
         broker.kill();
-        processes[turn % 2].kill();
+        processes[iteration % 2].kill();
         wait::pause(Duration::from_secs(1));
         broker.restart().expect("the broker restarts");
-        processes[turn % 2] = start(names[turn % 2]);
+        processes[iteration % 2] = start(names[iteration % 2]);
     }
     let status = driver.wait(LIMIT).expect("the driver ends");
     assert!(status.success(), "{version}: {}", driver.output_tail());

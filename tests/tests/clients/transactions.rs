@@ -61,18 +61,18 @@ fn copied_once(rounds: u32, copiers: impl FnOnce(String) -> anyhow::Result<Copie
     let mut rng = rand::rngs::StdRng::seed_from_u64(7);
     for round in 0..rounds {
         copiers.fill(round * RECORDS..(round + 1) * RECORDS);
-        for turn in 0..KILLS {
+        for iteration in 0..KILLS {
             wait::pause(Duration::from_millis(rng.random_range(500..2_500)));
             let at = rng.random_range(0..3);
-            match turn % 3 {
-                0 => copiers.kill(turn % 2),
+            match iteration % 3 {
+                0 => copiers.kill(iteration % 2),
                 _ => {
                     cluster.brokers[at].kill();
                     wait::pause(Duration::from_millis(rng.random_range(0..800)));
                     cluster.brokers[at].restart().expect("the broker restarts");
                 }
             }
-            copiers.revive();
+            copiers.restart_exited();
         }
     }
     copiers.finish(rounds * RECORDS);

@@ -18,7 +18,7 @@ use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::Sapwood;
 use sapwood_tests::raw_client::RawClient;
 
-use fixture::{guard, populate};
+use fixture::{enable_acls, populate};
 use prober::{address, probe};
 
 /// The APIs for which Kafka repeats the top-level error for each item. Clients only read the
@@ -30,8 +30,10 @@ const REPEATING: [ApiKey; 2] =
 fn a_user_without_permissions_gets_the_same_errors_as_from_apache_kafka() {
     let at_ours = address();
     let at_theirs = address();
-    let sapwood = Sapwood::start_with(|properties| guard(properties, at_ours)).expect("a broker");
-    let kafka = ApacheKafka::start_with(|properties| guard(properties, at_theirs)).expect("Kafka");
+    let sapwood =
+        Sapwood::start_with(|properties| enable_acls(properties, at_ours)).expect("a broker");
+    let kafka =
+        ApacheKafka::start_with(|properties| enable_acls(properties, at_theirs)).expect("Kafka");
     let ours =
         probe(&sapwood, at_ours, &populate(&mut RawClient::connect(sapwood.address()), 3, 2));
     let theirs = probe(

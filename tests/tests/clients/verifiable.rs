@@ -129,13 +129,13 @@ fn members_of_the_consumer_protocol_read_each_record_while_brokers_are_killed() 
     let mut producer = programs.producer();
     let mut members: Vec<Child> =
         ["one", "two"].into_iter().map(|name| programs.member(name)).collect();
-    for turn in 0..6 {
-        cluster.brokers[turn % 3].kill();
-        if turn == 2 {
+    for iteration in 0..6 {
+        cluster.brokers[iteration % 3].kill();
+        if iteration == 2 {
             members.push(programs.member("three"));
         }
         wait::pause(Duration::from_secs(2));
-        cluster.brokers[turn % 3].restart().expect("the broker restarts");
+        cluster.brokers[iteration % 3].restart().expect("the broker restarts");
         wait::pause(Duration::from_secs(3));
     }
     read_to_the_end(&mut producer, &members);

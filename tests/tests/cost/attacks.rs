@@ -9,7 +9,7 @@ use sapwood_tests::process::{Sapwood, cpu_seconds, forget_peak_bytes, free_port,
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;
 
-use super::fixture::{PASSWORD, USER, guard, populate};
+use super::fixture::{PASSWORD, USER, enable_acls, populate};
 use super::items::{Items, Kind};
 use super::latency_probe::LatencyProbe;
 use super::recipes::Sender;
@@ -51,7 +51,7 @@ pub(crate) struct AttackTarget {
     attacker: Attacker,
     versions: Versions,
     /// The listener that requires authentication.
-    guarded: SocketAddr,
+    sasl_address: SocketAddr,
     client: RawClient,
     latency_probe: LatencyProbe,
     advertised: Advertised,
@@ -79,22 +79,23 @@ impl AttackTarget {
         // the memory of the previous one, and seem free.
         let environment =
             vec![("TOKIO_WORKER_THREADS", "1".into()), ("MIMALLOC_PURGE_DELAY", "0".into())];
-        let guarded = (Ipv4Addr::LOCALHOST, free_port()).into();
-        let broker = Sapwood::start_in(environment, |properties| guard(properties, guarded));
+        let sasl_address = (Ipv4Addr::LOCALHOST, free_port()).into();
+        let broker =
+            Sapwood::start_in(environment, |properties| enable_acls(properties, sasl_address));
         let broker = broker.expect("a broker");
         let mut client = RawClient::connect(broker.address());
         let advertised = Advertised::by(&mut client);
         let ids = populate(&mut client, 100, 10);
         let latency_probe = LatencyProbe::start(broker.address(), broker.pid());
         if attacker == Attacker::Unauthorized {
-            client = RawClient::log_in(guarded, USER, PASSWORD);
+            client = RawClient::log_in(sasl_address, USER, PASSWORD);
         }
         let problems = Vec::new();
         Self {
             broker,
             attacker,
             versions,
-            guarded,
+            sasl_address,
             client,
             latency_probe,
             advertised,
@@ -123,7 +124,7 @@ impl AttackTarget {
 
     fn cost_of(&mut self, frame: &[u8]) -> Cost {
         if self.attacker == Attacker::Unauthenticated {
-            self.client = RawClient::connect(self.guarded);
+            self.client = RawClient::connect(self.sasl_address);
         }
         let before = forget_peak_bytes(self.broker.pid());
         let worked = cpu_seconds(self.broker.pid());

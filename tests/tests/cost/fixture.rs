@@ -22,7 +22,7 @@ pub(crate) const PASSWORD: &str = "secret";
 
 /// Enables the authorizer, and adds a listener on which [`USER`] can log in. Clients of the usual
 /// listener are super users.
-pub(crate) fn guard(properties: &mut Properties, address: SocketAddr) {
+pub(crate) fn enable_acls(properties: &mut Properties, address: SocketAddr) {
     for key in ["listeners", "advertised.listeners"] {
         properties.set(key, &format!("{},USERS://{address}", properties.get(key)));
     }

@@ -114,10 +114,10 @@ impl Host {
     fn shares(&self) -> Vec<usize> {
         let group = self.coordinator.stored().group(&GROUP.into()).expect("the group exists");
         let consumers = group.consumer.iter().flat_map(|it| it.current.values());
-        let sharers = group.share().into_iter().flat_map(|it| it.current.values());
+        let share_assignments = group.share().into_iter().flat_map(|it| it.current.values());
         let streamers = group.streams().into_iter().flat_map(|stream| stream.current.values());
         let mut shares = Vec::from_iter(consumers.map(|it| it.assigned.len()));
-        for it in sharers {
+        for it in share_assignments {
             shares.push(it.assigned_partitions.iter().map(|topic| topic.partitions.len()).sum());
         }
         for it in streamers {

@@ -62,13 +62,13 @@ impl LatencyProbe {
         let observations = Arc::new(Observations::default());
         let mut client = RawClient::connect(address);
         let question = frame(12, &MetadataRequest::default().with_topics(None));
-        let mine = Arc::clone(&observations);
+        let shared = Arc::clone(&observations);
         let probe = move || {
-            while !mine.ended.load(Ordering::Relaxed) {
+            while !shared.ended.load(Ordering::Relaxed) {
                 let pending = Wait::begin(broker);
-                mine.waits().pending = Some(pending);
+                shared.waits().pending = Some(pending);
                 client.send(&question);
-                let mut waits = mine.waits();
+                let mut waits = shared.waits();
                 waits.longest = waits.longest.max(pending.delay());
                 waits.pending = None;
                 drop(waits);

@@ -40,7 +40,7 @@ fn restarted(disk: &MemDisk, segment_bytes: u32, fill: impl FnOnce(&mut Log)) ->
 
 fn append(log: &mut Log, batch: RecordBatch, origin: Origin) {
     let by = LeaderAppend { epoch: LeaderEpoch(0), origin, now: TimestampMs(0) };
-    log.append_leader(vec![batch], by).expect("there is room");
+    log.append_leader(vec![batch], by).expect("the append succeeds");
 }
 
 /// Appends a record whose timestamp is its offset.
@@ -71,8 +71,8 @@ fn look_up(log: &Log, offset: i64) {
     assert_eq!(log.aborted_from(from).run(from.next()).expect("searched"), []);
     let by_time = log.offset_for_timestamp(TimestampMs(offset)).run().expect("searched");
     assert_eq!(by_time.map(|found| found.offset), Some(from));
-    let youngest = log.max_timestamp_offset().run().expect("searched");
-    assert_eq!(youngest.map(|found| found.offset.next()), Some(end));
+    let newest = log.max_timestamp_offset().run().expect("searched");
+    assert_eq!(newest.map(|found| found.offset.next()), Some(end));
     let unread = log.first_unread(from, end).run().expect("searched");
     assert_eq!(unread.map(|found| found.offset), Some(from));
 }

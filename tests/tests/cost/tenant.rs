@@ -148,7 +148,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     drop(tenant);
     violations.extend(unreleased(ports, &quiet));
     runtime.block_on(Box::pin(running.stop()));
-    assert!(violations.is_empty(), "\n| attack | manner | offence |\n{}", violations.join("\n"));
+    assert!(violations.is_empty(), "\n| attack | variant | violation |\n{}", violations.join("\n"));
 }
 
 struct Sweep {
@@ -275,7 +275,7 @@ impl Sweep {
 /// Waits until the broker has processed the requests of closed connections, so that they do not
 /// count against the next attack. Those that wait for headroom take no steps yet.
 fn await_idle(ports: Ports) {
-    let _busy_is_no_offence = wait::until("a calm broker", Duration::from_secs(30), || {
+    let _timeout_is_ignored = wait::until("an idle broker", Duration::from_secs(30), || {
         let requests = memory_usage(ports)?[r#"sapwood_memory_pool_bytes{category="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
@@ -286,7 +286,7 @@ fn await_idle(ports: Ports) {
 /// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each
 /// category that stays higher.
 fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
-    let mut rows = vec!["| all | gone | the tenant has no room for the metrics |".to_owned()];
+    let mut rows = vec!["| all | gone | the tenant has no headroom for the metrics |".to_owned()];
     let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
         let mut held = memory_usage(ports)?;
         // The client list remembers a client that has gone, and its groups, transactional ids and

@@ -100,7 +100,7 @@ fn await_success(client: &mut RawClient, create: Create, number: usize) {
         }
         (create(client, number) == 0).then_some(())
     };
-    wait::until_slowly("an accepted request", LIMIT, succeeds).expect("there is room");
+    wait::until_slowly("an accepted request", LIMIT, succeeds).expect("there is headroom");
 }
 
 fn group(number: usize) -> StrBytes {
@@ -147,7 +147,7 @@ fn a_tenant_without_headroom_keeps_committing_and_gets_headroom_by_deleting_grou
 fn doctor_warns_before_the_limit_and_then_names_a_remedy_without_a_restart() {
     let mut tenants = Tenants::start();
     let bootstrap = tenants.broker.address().to_string();
-    fill_most_of_the_room(&mut tenants.eve);
+    use_most_of_the_headroom(&mut tenants.eve);
     await_finding(&bootstrap, "will soon refuse new groups");
     let refused = tenants.exhaust(commit, 100);
     let finding = await_finding(&bootstrap, "has refused new groups");
@@ -156,7 +156,7 @@ fn doctor_warns_before_the_limit_and_then_names_a_remedy_without_a_restart() {
 }
 
 /// Takes about 95 % of a tenant's memory pool with offsets, which are never evicted.
-fn fill_most_of_the_room(client: &mut RawClient) {
+fn use_most_of_the_headroom(client: &mut RawClient) {
     await_success(client, commit, 0);
     for number in 1..54 {
         assert_eq!(commit(client, number), 0);
@@ -215,14 +215,14 @@ fn a_removed_member_is_told_so_although_its_tenant_has_no_headroom() {
     let unknown = ErrorCode::UnknownMemberId.code();
     let consumer = member("").with_group_id(group(1).into()).with_member_epoch(1);
     assert_eq!(tenants.eve.call(1, &consumer).error_code, unknown);
-    let sharer = ShareGroupHeartbeatRequest {
+    let share_heartbeat = ShareGroupHeartbeatRequest {
         group_id: group(2),
         member_id: text("member"),
         member_epoch: 1,
         rack_id: None,
         subscribed_topic_names: None,
     };
-    assert_eq!(tenants.eve.call(1, &sharer).error_code, unknown);
+    assert_eq!(tenants.eve.call(1, &share_heartbeat).error_code, unknown);
 }
 
 #[test]
@@ -299,7 +299,7 @@ fn restarts_do_not_let_groups_outgrow_the_budget() {
     assert!(count * 200_000 < BUDGET / 10 * 16, "Eve has {count} groups");
     await_success(&mut tenants.eve, commit, count - 1);
     let newcomer = member("small");
-    assert_eq!(tenants.ada.call(1, &newcomer).error_code, 0, "a small tenant still has room");
+    assert_eq!(tenants.ada.call(1, &newcomer).error_code, 0, "a small tenant still has headroom");
 }
 
 #[test]
@@ -417,7 +417,7 @@ fn a_tenant_is_charged_for_its_producers_and_a_refusal_keeps_their_order() {
     tenants.run("topic create other -p 1");
     await_success(&mut tenants.eve, |client, id| produce(client, OTHER, id, 0), 0);
     // The rest holds fewer than the 100 newest ids of each partition, which are not evicted.
-    fill_most_of_the_room(&mut tenants.eve);
+    use_most_of_the_headroom(&mut tenants.eve);
     let refused = tenants.exhaust_until(pool_exhausted, begin, 2_000);
     assert_eq!(produce(&mut tenants.eve, LOGS, 0, 1), 0, "a known producer continues");
     assert_eq!(produce(&mut tenants.eve, OTHER, refused, 0), pool_exhausted.code());
@@ -484,7 +484,7 @@ fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
     let writes = facts.topics.iter().find(|topic| topic.topic == "logs").expect("it has writes");
     assert!(writes.writers.iter().any(|writer| writer.client.client_id == "honest"));
-    assert!(writes.has_untracked_writers, "Eve has no room for all her names");
+    assert!(writes.has_untracked_writers, "Eve has no headroom for all her names");
     let clients = run_sapwood(&broker.address().to_string(), "client list --all -o name");
     assert!(clients.expect("a list").contains("honest"));
 }

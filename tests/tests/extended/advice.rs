@@ -12,7 +12,7 @@ use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use protocol::messages::{ApiVersionsRequest, MetadataRequest, OffsetCommitRequest};
-use sapwood_tests::fixtures::acls::guard;
+use sapwood_tests::fixtures::acls::enable_acls;
 use sapwood_tests::fixtures::command_line::words;
 use sapwood_tests::fixtures::doctor::{await_finding, doctor, follow_advice, suggested_command};
 use sapwood_tests::fixtures::listeners::MODULE;
@@ -94,7 +94,7 @@ impl SecuredBroker {
     fn start() -> Self {
         let mut logins = String::new();
         let pipeline = Pipeline::start_with(|properties| {
-            logins = guard(properties);
+            logins = enable_acls(properties);
             registry::enable(properties);
             let mut users = MODULE.to_owned();
             for number in 0..DENIED.len() {

@@ -312,16 +312,16 @@ fn records_that_a_quota_has_withheld_arrive_without_another_change() {
 
 #[test]
 fn an_idle_partition_reports_a_revoked_permission() {
-    let mut guarded = String::new();
+    let mut sasl_address = String::new();
     let broker = Sapwood::start_with(|properties| {
-        guarded = add_logins(properties);
+        sasl_address = add_logins(properties);
         properties.set("authorizer.class.name", AUTHORIZER).set("super.users", "User:ANONYMOUS");
     });
     let broker = broker.expect("a broker");
     run(&broker, "topic create logs -p 1");
     run(&broker, "user create ada --password known");
     run(&broker, "acl create --allow ada --operation all --topic logs");
-    let ada = RawClient::log_in(guarded.parse().expect("an address"), "ada", "known");
+    let ada = RawClient::log_in(sasl_address.parse().expect("an address"), "ada", "known");
     let mut session = Session::open(ada, 1, FetchRequest::default());
     assert!(session.poll().is_empty());
     run(&broker, "acl delete --user ada -y");

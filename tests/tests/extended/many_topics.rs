@@ -31,7 +31,7 @@ async fn create_written(broker: &Sapwood, topic: NewTopic) -> TopicName {
 }
 
 /// Returns a broker with many partitions that has just replaced its checkpoints.
-async fn crowded() -> Sapwood {
+async fn start_with_many_partitions() -> Sapwood {
     let mut broker = Sapwood::start().expect("a broker");
     create_written(&broker, NewTopic::new("wide").partitions(PARTITIONS)).await;
     broker.stop().expect("a clean shutdown");
@@ -50,7 +50,7 @@ async fn crowded() -> Sapwood {
 
 #[tokio::test]
 async fn creating_and_deleting_a_topic_appends_a_few_bytes_to_the_checkpoints() {
-    let broker = crowded().await;
+    let broker = start_with_many_partitions().await;
     let before = recovery_points(&broker);
     let topic = create_written(&broker, NewTopic::new("brief").partitions(1)).await;
     assert!(lists(&broker, "brief"));
@@ -65,7 +65,7 @@ async fn creating_and_deleting_a_topic_appends_a_few_bytes_to_the_checkpoints() 
 
 #[tokio::test]
 async fn a_lost_directory_is_noticed_if_only_an_appended_block_lists_it() {
-    let mut broker = crowded().await;
+    let mut broker = start_with_many_partitions().await;
     create_written(&broker, NewTopic::new("lost").partitions(1)).await;
     broker.kill();
     fs::remove_dir_all(broker.properties().log_dir().join("lost-0")).expect("the directory");

@@ -162,7 +162,7 @@ async fn small_waiting_fetches_of_many_connections_stop_at_the_memory_limit_of_t
         stream
     });
     let are_paused = || it.metric("sapwood_network_reads_paused_total") >= 100.0;
-    wait::until("the pauses", LIMIT, || are_paused().then_some(())).expect("the room runs out");
+    wait::until("the pauses", LIMIT, || are_paused().then_some(())).expect("the headroom runs out");
     let held = it.metric("sapwood_memory_pool_bytes{category=\"requests\"}");
     assert!(held < 0.6 * BUDGET as f64, "the requests hold {held} bytes");
 }
@@ -435,8 +435,8 @@ async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_com
 #[tokio::test]
 async fn an_old_fetch_that_repeats_a_partition_stops_at_the_memory_limit_and_at_the_limit_of_fetches()
  {
-    let room = BUDGET / 2;
-    for (fetch_max_bytes, bytes_max) in [("57671680", room), ("1000000", 1_600_000)] {
+    let memory_limit = BUDGET / 2;
+    for (fetch_max_bytes, bytes_max) in [("57671680", memory_limit), ("1000000", 1_600_000)] {
         let it = Fixture::start(1, &[("fetch.max.bytes", fetch_max_bytes)]).await;
         let mut request = fetch(0).with_max_bytes(i32::MAX);
         request.topics[0].partitions = vec![request.topics[0].partitions[0].clone(); 900];
@@ -509,7 +509,7 @@ async fn clients_of_another_listener_cannot_take_the_slots_of_followers() {
 
 /// The response was charged to the small budget of the clients that have not logged in.
 #[tokio::test]
-async fn a_user_pays_for_a_response_that_completes_while_it_reauthenticates() {
+async fn a_user_is_charged_for_a_response_that_completes_while_it_reauthenticates() {
     let settings = [("message.max.bytes", "9000000"), ("connections.max.reauth.ms", "3600000")];
     let it = Fixture::start(0, &settings).await;
     let waiting = fetch(0).with_min_bytes(1).with_max_wait_ms(3_600_000);

@@ -187,8 +187,8 @@ fn malformed_settings_of_the_store_stop_the_start() {
             set_bucket(properties, free_port());
             properties.set(key, &value);
         });
-        let said = format!("{:#}", started.expect_err("the broker exits"));
-        assert!(said.contains(key) && !said.contains(SECRET), "{key}={value}: {said}");
+        let message = format!("{:#}", started.expect_err("the broker exits"));
+        assert!(message.contains(key) && !message.contains(SECRET), "{key}={value}: {message}");
     }
 }
 

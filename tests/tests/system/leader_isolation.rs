@@ -106,7 +106,7 @@ fn lost_lines(lab: &Lab, role: Role, topic: &str, history: &History) -> Vec<Oper
     if !matches!(role, Role::Ship(_)) {
         return Vec::new();
     }
-    history.lost_and_doubled(&run(lab, &format!("topic consume {topic} -e"))).0
+    history.lost_and_duplicated(&run(lab, &format!("topic consume {topic} -e"))).0
 }
 
 /// Partitions the network, calls `inspect` before it heals, and returns the violated guarantees.
@@ -311,9 +311,9 @@ fn kafka_is_measured_under_the_same_network_partitions() {
 #[ignore = "soak tier"]
 fn min_acks_keeps_every_line_through_kills_and_power_cuts() {
     let (mut lab, clients) = start(3, &[Library::Java, Library::Librdkafka]);
-    for turn in 0..6 {
-        let machine = &mut lab.machines[turn % 3];
-        if turn < 3 {
+    for iteration in 0..6 {
+        let machine = &mut lab.machines[iteration % 3];
+        if iteration < 3 {
             machine.kill().expect("the broker is killed");
         } else {
             machine.cut_power(&mut lab.network).expect("cut the power");

@@ -346,7 +346,7 @@ fn each_record_is_copied_once_on_a_walk_through_random_faults() {
         let began = wait::now();
         while began.elapsed() < Duration::from_secs(25) {
             walk.step(&mut lab);
-            lab.clients.run(|| copiers.revive());
+            lab.clients.run(|| copiers.restart_exited());
         }
         lab.network.heal().expect("the network heals");
     }

@@ -10,7 +10,7 @@ fn the_commands_of_the_readme_work_in_every_order() {
         Laptop::with_default_ports(|laptop| {
             let mut reader = Reader::new(laptop);
             for index in order {
-                reader.visit(&modes[index]);
+                reader.run_session(&modes[index]);
             }
         });
     }
@@ -22,7 +22,7 @@ fn the_demo_runs_on_a_cluster_that_names_its_console() {
         let dev = laptop.start("dev -n 3 --demo");
         assert_eq!(dev.fact("console"), "http://127.0.0.1:9644/");
         dev.stop();
-        Reader::new(laptop).visit("dev -n 3 --demo");
+        Reader::new(laptop).run_session("dev -n 3 --demo");
     });
 }
 

@@ -91,7 +91,7 @@ impl Peer {
         let consumer = self.consumer(topic)?;
         let mut found = Found::new();
         while found.len() < lines.len() {
-            note(&tokio::time::timeout(LIMIT, consumer.recv()).await??, &mut found)?;
+            record_message(&tokio::time::timeout(LIMIT, consumer.recv()).await??, &mut found)?;
         }
         check(&found, lines)
     }
@@ -174,12 +174,12 @@ fn partitions(consumer: &StreamConsumer) -> Result<BTreeSet<i32>, Fault> {
 
 async fn poll(consumer: &StreamConsumer, found: &mut Found) -> Result<(), Fault> {
     match tokio::time::timeout(Duration::from_millis(50), consumer.recv()).await {
-        Ok(message) => note(&message?, found),
+        Ok(message) => record_message(&message?, found),
         Err(_) => Ok(()),
     }
 }
 
-fn note(message: &BorrowedMessage<'_>, found: &mut Found) -> Result<(), Fault> {
+fn record_message(message: &BorrowedMessage<'_>, found: &mut Found) -> Result<(), Fault> {
     let headers = message.headers().ok_or("a record without headers")?;
     let seq = headers.get_as::<str>(0)?.value.ok_or("a header without a value")?.parse()?;
     let text =

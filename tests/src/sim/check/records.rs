@@ -35,7 +35,7 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     let known: BTreeSet<RecordId> = acknowledged.iter().map(|record| record.record_id).collect();
     violations.extend(unexpected(evidence));
     violations.extend(copies(evidence));
-    violations.extend(disorder(evidence, &known));
+    violations.extend(order_violations(evidence, &known));
     violations
 }
 
@@ -110,7 +110,7 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
 
 /// Finds acknowledged records that are not in send order. If a retry without idempotence duplicated
 /// a record, its first copy counts.
-fn disorder(evidence: &Evidence<'_>, acknowledged: &BTreeSet<RecordId>) -> Vec<Violation> {
+fn order_violations(evidence: &Evidence<'_>, acknowledged: &BTreeSet<RecordId>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {
         let mut last: BTreeMap<u32, u32> = BTreeMap::new();

@@ -97,7 +97,7 @@ impl Subscriber {
 
     /// Sends a heartbeat, applies the assignment, reads some records, and may commit.
     async fn step(&mut self) {
-        if let Err(error) = self.beat().await {
+        if let Err(error) = self.send_heartbeat().await {
             self.cluster.forget_coordinator(CoordinatorType::Group, SUBSCRIBERS);
             if matches!(
                 error.code(),
@@ -134,7 +134,7 @@ impl Subscriber {
         }
     }
 
-    async fn beat(&mut self) -> Result<(), Error> {
+    async fn send_heartbeat(&mut self) -> Result<(), Error> {
         let view = self.cluster.require(&[events()]).await?;
         let topic_id = view.topics.get(&events()).map(|topic| topic.id.0).unwrap_or_default();
         let indexes = self.reads.iter().map(|of| of.partition.get()).collect();

@@ -35,7 +35,7 @@ pub enum By {
     Careless,
     /// Budgets of topics and disks.
     Budgets,
-    /// The deletion and return of a topic.
+    /// The deletion and undeletion of a topic.
     Undelete,
     /// Faults that could make the brokers lose records.
     Losses,

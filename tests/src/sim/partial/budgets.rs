@@ -69,7 +69,7 @@ async fn skewed_topic(harness: &mut Harness) -> Result<()> {
         let index = if harness.rng.random_bool(0.9) { 0 } else { harness.rng.random_range(1..12) };
         write(&producer, index, &mut sent, TIMEOUT).await?;
         if number % 150 == 0 {
-            disturb(harness).await?;
+            inject_fault(harness).await?;
             planned_since = Instant::now();
         } else if number % 10 == 0 {
             let kept = kept(harness, &sent).await?.values().map(BTreeMap::len).sum::<usize>()
@@ -91,7 +91,7 @@ async fn skewed_topic(harness: &mut Harness) -> Result<()> {
 }
 
 /// Restarts a broker, perhaps the one that plans, and sets a clock wrong.
-async fn disturb(harness: &mut Harness) -> Result<()> {
+async fn inject_fault(harness: &mut Harness) -> Result<()> {
     // Two wrong clocks are a majority, even if one of them was corrected a moment ago.
     for id in 1..=3 {
         _ = harness.node(NodeId(id)).set_clock(0);
@@ -139,7 +139,7 @@ async fn pressure(harness: &mut Harness, victims: &[i32], guarantee: Duration) -
         }
     }
     for _ in 0..if is_short { 0 } else { 3 } {
-        disturb(harness).await?;
+        inject_fault(harness).await?;
         sleep(Duration::from_secs(20)).await;
         check_guarantee(harness, &sent, guarantee).await?;
     }

@@ -63,11 +63,11 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let faulty = *healthy.iter().rfind(|id| (**id == active) == is_active).expect("several nodes");
     healthy.retain(|id| *id != faulty);
 
-    let apart = harness.create(NewTopic::new("apart"), &healthy[..2]).await?;
-    let mut all = create_around(harness, "before", faulty, &healthy).await?;
-    all.push(apart.clone());
+    let unaffected = harness.create(NewTopic::new("apart"), &healthy[..2]).await?;
+    let mut all = create_on_faulty_node(harness, "before", faulty, &healthy).await?;
+    all.push(unaffected.clone());
     assert_serving(harness, &all, TIMEOUT).await?;
-    let before = harness.partition(&apart);
+    let before = harness.partition(&unaffected);
 
     sleep(Duration::from_millis(harness.rng.random_range(0..3_000))).await;
     inject(harness, faulty, gray_failure);
@@ -79,10 +79,10 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         ensure!(harness.partition(&all[0]).leader != Some(faulty), "the failover is late");
     }
     assert_serving(harness, &all, PROMPTLY).await?;
-    all.extend(create_around(harness, "after", faulty, &healthy).await?);
+    all.extend(create_on_faulty_node(harness, "after", faulty, &healthy).await?);
     sleep(2 * SESSION).await;
     assert_serving(harness, &all, PROMPTLY).await.context("with new topics")?;
-    let after = harness.partition(&apart);
+    let after = harness.partition(&unaffected);
     ensure!(after.leader_epoch == before.leader_epoch, "{before:?} has become {after:?}");
 
     harness.node(faulty).die(Crash::Killed);
@@ -96,7 +96,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
 }
 
 /// Creates partitions that the faulty node leads and follows, in each of its log dirs.
-async fn create_around(
+async fn create_on_faulty_node(
     harness: &Harness,
     name: &str,
     faulty: NodeId,

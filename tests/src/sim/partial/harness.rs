@@ -188,7 +188,7 @@ impl Harness {
             let value = Bytes::from(key.repeat(bytes / key.len() + 1));
             let record = Record::new(of.topic.clone(), value.clone()).key(key);
             let sent = timeout(limit, async { producer.send(record).await?.await }).await;
-            let refused = || format!("{of} takes no records: {:?}", self.partition(of));
+            let refused = || format!("{of} accepts no records: {:?}", self.partition(of));
             let offset = sent.with_context(refused)?.with_context(refused)?.offset;
             let values = self.acknowledged.entry(of.clone()).or_default();
             let earlier = values.insert(offset.context("no offset")?, Some(value));

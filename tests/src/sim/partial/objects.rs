@@ -95,7 +95,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     Box::pin(restore_any_good_backup(harness, &partitions)).await
 }
 
-/// Damages some objects, and checks that the cluster repairs them or tells the truth.
+/// Damages some objects, and checks that the cluster repairs them or reports the damage.
 async fn inject(
     harness: &mut Harness,
     damage_kind: DamageKind,
@@ -117,7 +117,7 @@ async fn inject(
     if harness.rng.random_ratio(2, 3) {
         offload(harness, &partitions[0]).await?;
     }
-    Box::pin(await_truth(harness)).await?;
+    Box::pin(await_accurate_backup_states(harness)).await?;
     if !only_copies.is_empty() {
         harness.log_event("the operator puts the objects back");
         *harness.fault_counts.entry("only copy").or_default() += 1;
@@ -236,7 +236,7 @@ async fn damage_while_a_follower_is_down(
     // The follower finds only the damage that a listing shows. An object that is cut within its
     // index still has a possible length.
     if matches!(damage_kind, DamageKind::FlipBit | DamageKind::Truncate) || harness.rng.random() {
-        Box::pin(await_truth(harness)).await?;
+        Box::pin(await_accurate_backup_states(harness)).await?;
     } else if harness.rng.random() {
         harness.world.bucket.fail(StoreFault::Overloaded, Duration::from_secs(8));
     }
@@ -298,17 +298,17 @@ async fn verify(harness: &Harness, name: &BackupName) -> Result<Source> {
     Ok(source)
 }
 
-/// Waits until each backup is shown as it is. That takes one garbage collection.
-async fn await_truth(harness: &Harness) -> Result<()> {
+/// Waits until each backup is listed with its actual state. That takes one garbage collection.
+async fn await_accurate_backup_states(harness: &Harness) -> Result<()> {
     let limit = Instant::now() + TIMEOUT;
     loop {
         sleep(Duration::from_secs(4)).await;
-        let Err(error) = Box::pin(check_truth(harness)).await else { return Ok(()) };
+        let Err(error) = Box::pin(check_backup_states(harness)).await else { return Ok(()) };
         ensure!(Instant::now() < limit, "{error:#}");
     }
 }
 
-async fn check_truth(harness: &Harness) -> Result<()> {
+async fn check_backup_states(harness: &Harness) -> Result<()> {
     let [good, damaged] = shown(harness).await?;
     for name in &good {
         verify(harness, name).await.with_context(|| format!("{} is shown as good", name.key()))?;
@@ -357,7 +357,7 @@ async fn restore_any_good_backup(
     partitions: &[TopicPartition],
 ) -> Result<()> {
     harness.world.bucket.heal();
-    Box::pin(await_truth(harness)).await?;
+    Box::pin(await_accurate_backup_states(harness)).await?;
     let [mut good, _] = shown(harness).await?;
     harness.crash_all(Crash::PowerCut);
     // A request that was under way may still let one of them expire.

@@ -153,7 +153,7 @@ impl<'a> Scenario<'a> {
             || self.replicas().iter().all(|replica| replica.local_start > Offset::ZERO);
         self.until("all replicas have followed", has_followed).await?;
         sleep(4 * PROMPTLY).await;
-        ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
+        ensure!(!self.is_purged(deleted), "the trash is purged although an offload is enough");
         let notices =
             self.harness.fleet.processes.iter().map(|process| process.broker().notices().all());
         let is_reported = notices.flatten().any(|notice| notice.text.contains("early"));
@@ -178,7 +178,7 @@ impl<'a> Scenario<'a> {
         sleep(TIMEOUT).await;
         self.press_until(&[1, 2, 3], || self.has_offloaded()).await?;
         sleep(4 * PROMPTLY).await;
-        ensure!(!self.is_purged(deleted), "the trash yields although an offload is enough");
+        ensure!(!self.is_purged(deleted), "the trash is purged although an offload is enough");
         Ok(())
     }
 

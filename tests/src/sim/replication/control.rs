@@ -86,7 +86,7 @@ impl Control {
     }
 
     /// Returns the replicas that may lead without an unclean election.
-    pub(super) fn counted_on(&self) -> Vec<NodeId> {
+    pub(super) fn electable_replicas(&self) -> Vec<NodeId> {
         let partition = self.partition();
         [&*partition.isr, &*partition.eligible].concat()
     }

@@ -115,7 +115,7 @@ impl World {
             }
             // No in-sync or eligible replica remains if a leader loses its disk while it is
             // proposing to shrink the ISR to itself.
-            if self.control.counted_on().is_empty() || self.has_converged() {
+            if self.control.electable_replicas().is_empty() || self.has_converged() {
                 return Ok(());
             }
         }
@@ -153,11 +153,11 @@ impl World {
         if previous.is_some_and(|last| has_deleted_last_spare(last, partition)) {
             return Err(format!("all complete replicas but one were deleted: {partition:?}"));
         }
-        let counted = self.control.counted_on();
+        let electable = self.control.electable_replicas();
         for (id, node) in &mut self.nodes {
             let is_exempt = node.has_unreported_loss;
             let acknowledges = node.acknowledged().min(offset(self.acknowledged.len()));
-            let required = if counted.contains(id) && !is_exempt {
+            let required = if electable.contains(id) && !is_exempt {
                 offset(self.acknowledged.len())
             } else {
                 acknowledges

@@ -120,7 +120,7 @@ enum Content {
     Decision(Result<(), ErrorCode>),
 }
 
-/// The work of the brokers.
+/// The steps of the brokers.
 impl World {
     /// Starts a broker, which registers and reports a lost disk.
     pub(super) fn start(&mut self, id: NodeId) -> Option<String> {
@@ -390,8 +390,8 @@ impl World {
     /// Destroys a disk, but only if another replica is complete, and no reassignment that might
     /// delete that replica is in progress.
     fn lose_disk(&mut self, id: NodeId) -> Option<String> {
-        let is_whole = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
-        let survives = self.control.counted_on().iter().any(is_whole);
+        let is_complete = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
+        let survives = self.control.electable_replicas().iter().any(is_complete);
         (survives && self.control.partition().reassignment.is_none()).then_some(())?;
         self.nodes.insert(id, Node::new(id));
         self.node(id).has_unreported_loss = true;

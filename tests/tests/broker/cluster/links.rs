@@ -151,12 +151,12 @@ async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recrea
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let replicated = LinkSpec { replication_factor: Some(3), ..spec(&old) };
     here.admin().create_link(replicated).await.expect("the link is created");
-    for (turn, end) in [10, 20, 30].into_iter().enumerate() {
-        new.brokers[turn].kill();
+    for (iteration, end) in [10, 20, 30].into_iter().enumerate() {
+        new.brokers[iteration].kill();
         old.stop().expect("a clean shutdown");
         old.restart().expect("the source restarts");
         write(&source, &topic, 10).await;
-        new.brokers[turn].restart().expect("the broker restarts");
+        new.brokers[iteration].restart().expect("the broker restarts");
         await_extent(&here, &topic, (0, end)).await;
     }
     let copied = content(&here, &topic).await;

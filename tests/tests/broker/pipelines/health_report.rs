@@ -152,8 +152,8 @@ fn a_join_that_cannot_succeed_is_a_refusal_in_both_protocols() {
     let pipeline = Pipeline::start();
     let client = &mut RawClient::connect(pipeline.0.address());
     client.join(&member("indexer").with_server_assignor(Some("unknown".into())));
-    let hasty = JoinGroupRequest::default().with_group_id(GroupId("indexer".into()));
-    client.call(5, &hasty.with_session_timeout_ms(i32::MAX));
+    let join_request = JoinGroupRequest::default().with_group_id(GroupId("indexer".into()));
+    client.call(5, &join_request.with_session_timeout_ms(i32::MAX));
     client.join(&member("healthy"));
     let found = Vec::from_iter(refusals(client).into_iter().map(|it| (it.group, it.error.code)));
     let codes = [ErrorCode::InvalidSessionTimeout, ErrorCode::UnsupportedAssignor];

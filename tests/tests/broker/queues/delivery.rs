@@ -252,7 +252,7 @@ async fn every_member_gets_work_and_every_record_is_accepted_once() {
                 producer
                     .send(Record::new(name(TOPIC), "job").key(number.to_string()))
                     .await
-                    .expect("room"),
+                    .expect("buffer space"),
             );
         }
         for _ in 0..3_000 {

@@ -9,7 +9,7 @@ use protocol::messages::{
     TopicName, TransactionalId,
 };
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::fixtures::acls::{AUTHORIZER, guard, operator, start};
+use sapwood_tests::fixtures::acls::{AUTHORIZER, enable_acls, operator, start};
 use sapwood_tests::fixtures::listeners::{list, start_with_tls};
 use sapwood_tests::process::{Sapwood, free_port, http};
 use sapwood_tests::raw_client::{RawClient, member};
@@ -133,7 +133,7 @@ fn a_client_certificate_identifies_its_user() {
 fn the_console_and_metrics_require_describe_on_the_cluster() {
     let port = free_port();
     let broker = Sapwood::start_with(|properties| {
-        guard(properties);
+        enable_acls(properties);
         properties.set("http.listener", &format!("127.0.0.1:{port}"));
     });
     let broker = broker.expect("a broker");
@@ -164,7 +164,7 @@ fn the_console_and_metrics_require_describe_on_the_cluster() {
         &open,
         &["acl", "create", "--deny", "ada", "--operation", "read", "--topic", "secret"],
     );
-    let spelt = ["/topics/secret/records", "/topics/%73ecret/records", "/topics/%73ecret/tail"];
-    assert_eq!(spelt.map(|path| status(path, "ada:known")), [403; 3]);
+    let encodings = ["/topics/secret/records", "/topics/%73ecret/records", "/topics/%73ecret/tail"];
+    assert_eq!(encodings.map(|path| status(path, "ada:known")), [403; 3]);
     assert_eq!((status("/healthz", ""), status("/readyz", "")), (200, 200));
 }

@@ -71,7 +71,7 @@ impl Instance {
 
     /// Sends a heartbeat that must succeed, and takes the tasks of the response. Returns its
     /// statuses.
-    pub(super) fn beat(&mut self) -> Vec<Status> {
+    pub(super) fn send_heartbeat(&mut self) -> Vec<Status> {
         let response = self.send();
         assert_eq!(response.error_code, 0, "{response:?}");
         let next = &mut self.next;
@@ -88,7 +88,8 @@ impl Instance {
 
     /// Sends heartbeats until the topics of the topology are ready.
     pub(super) fn joined(mut self) -> Self {
-        wait::until("the topics", LIMIT, || self.beat().is_empty().then_some(())).expect("topics");
+        wait::until("the topics", LIMIT, || self.send_heartbeat().is_empty().then_some(()))
+            .expect("topics");
         self
     }
 
@@ -125,8 +126,8 @@ impl Instance {
 /// have two owners.
 #[expect(clippy::needless_pass_by_value, reason = "callers list the instances in place")]
 pub(super) fn settle<const N: usize>(all: [&mut Instance; N]) {
-    for turn in 0..4 * N {
-        all[turn % N].beat();
+    for iteration in 0..4 * N {
+        all[iteration % N].send_heartbeat();
         let mut active: Vec<_> = all.iter().flat_map(|it| &it.tasks[0]).collect();
         active.sort_unstable();
         assert!(active.is_sorted_by(|one, next| one < next), "{active:?}");

@@ -4,7 +4,7 @@ mod instance;
 
 use protocol::ErrorCode;
 use protocol::messages::streams::*;
-use sapwood_tests::fixtures::acls::{guard, operator};
+use sapwood_tests::fixtures::acls::{enable_acls, operator};
 use sapwood_tests::process::{Properties, Sapwood, run_sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 
@@ -37,12 +37,12 @@ fn tasks_are_spread_evenly_and_move_only_if_they_must() {
     let of_a = a.tasks.clone();
     let of_b = b.tasks[0][0];
     c.next.member_epoch = -1;
-    c.beat();
+    c.send_heartbeat();
     settle([&mut a, &mut b]);
     assert!(a.tasks == of_a && b.tasks[0].contains(&of_b) && counts(&b) == [2, 0, 0]);
 
     run(&broker, "topic add-partitions input --to 6");
-    let statuses = a.beat();
+    let statuses = a.send_heartbeat();
     assert_eq!(statuses[0].status_code, 2, "the changelog is too narrow now: {statuses:?}");
 }
 
@@ -54,7 +54,7 @@ fn a_task_moves_only_after_its_owner_has_revoked_it() {
         let response = a.send();
         assert_eq!(response.member_epoch, a.next.member_epoch);
         assert_eq!(response.active_tasks.expect("the request to revoke")[0].partitions, [0, 1]);
-        b.beat();
+        b.send_heartbeat();
         assert_eq!(counts(&b), [0, 0, 0]);
     }
     assert_eq!(b.describe().group_state.as_str(), "Reconciling");
@@ -89,9 +89,9 @@ fn standbys_are_in_other_processes_and_take_over() {
     }
     for gone in [&mut a, &mut twin] {
         gone.next.member_epoch = -1;
-        gone.beat();
+        gone.send_heartbeat();
     }
-    b.beat();
+    b.send_heartbeat();
     assert_eq!(counts(&b), [4, 0, 0], "a standby must become active without being closed");
 }
 
@@ -111,7 +111,7 @@ fn a_task_with_a_state_moves_when_it_is_warm_even_after_a_restart() {
     [a.client, b.client] = [(); 2].map(|()| RawClient::connect(broker.address()));
     b.lags(10_000);
     for _ in 0..2 {
-        b.beat();
+        b.send_heartbeat();
         assert_eq!(b.tasks[2], warming, "it must keep the state until the owner has revoked it");
     }
     settle([&mut a, &mut b]);
@@ -130,11 +130,11 @@ fn a_warm_up_without_a_known_lag_ends_after_a_few_heartbeat_intervals() {
     let mut a = Instance::of(&broker, "a").joined();
     let mut b = Instance::of(&broker, "b");
     b.lags(i64::MAX);
-    b.beat();
+    b.send_heartbeat();
     assert_eq!(counts(&b), [0, 0, 2]);
     let has_moved = wait::until("the warm-ups to end", LIMIT, || {
-        a.beat();
-        b.beat();
+        a.send_heartbeat();
+        b.send_heartbeat();
         (counts(&b) == [2, 0, 0]).then_some(())
     });
     has_moved.expect("the tasks move");
@@ -151,7 +151,7 @@ fn an_older_epoch_commits_only_tasks_that_the_member_has_had_since() {
     settle([&mut a, &mut b]);
     assert_eq!([0, 3].map(|partition| a.commit(first, partition)), [0, stale]);
     b.next.member_epoch = -1;
-    b.beat();
+    b.send_heartbeat();
     settle([&mut a]);
     let last = a.next.member_epoch;
     assert_eq!([first, last, last + 1].map(|epoch| a.commit(epoch, 3)), [stale, 0, stale]);
@@ -162,12 +162,12 @@ fn an_older_epoch_commits_only_tasks_that_the_member_has_had_since() {
 fn a_new_coordinator_continues_a_rebalance_and_removes_silent_members() {
     let mut broker = start(|_| ());
     let [mut a, mut b] = ["a", "b"].map(|id| Instance::of(&broker, id).joined());
-    a.beat();
+    a.send_heartbeat();
     let before = a.describe();
     broker.kill();
     broker.restart().expect("the broker restarts");
     [a.client, b.client] = [(); 2].map(|()| RawClient::connect(broker.address()));
-    b.beat();
+    b.send_heartbeat();
     assert_eq!(b.describe(), before);
     settle([&mut a, &mut b]);
     assert_eq!(b.tasks[0], [2, 3]);
@@ -201,8 +201,8 @@ fn a_static_member_keeps_its_tasks_while_it_is_away() {
     assert_eq!(again.send().error_code, ErrorCode::UnreleasedInstanceId.code());
     let epoch = std::mem::replace(&mut a.next.member_epoch, -2);
     a.send();
-    b.beat();
-    again.beat();
+    b.send_heartbeat();
+    again.send_heartbeat();
     assert_eq!((&again.tasks, counts(&b)), (&a.tasks, [2, 0, 0]));
     a.next.member_epoch = epoch;
     assert_eq!(a.send().error_code, ErrorCode::FencedInstanceId.code());
@@ -284,7 +284,7 @@ fn a_partition_count_passes_along_the_longest_chain_of_repartitions() {
     let mut a = Instance::of(&broker, "a");
     a.next.topology =
         Some(Topology { epoch: 0, subtopologies: (0..1_000).rev().map(part).collect() });
-    let statuses = a.beat();
+    let statuses = a.send_heartbeat();
     assert!(statuses[0].status_detail.contains("expected 4, found 1"), "{statuses:?}");
 }
 
@@ -298,7 +298,7 @@ fn a_group_has_no_tasks_until_its_sources_exist_and_match() {
         .push(CopartitionGroup { source_topics: vec![0, 1], ..Default::default() });
     for (status, remedy) in [(1, "create other --partitions 3"), (2, "add-partitions other --to 4")]
     {
-        assert_eq!((a.beat()[0].status_code, counts(&a)), (status, [0, 0, 0]));
+        assert_eq!((a.send_heartbeat()[0].status_code, counts(&a)), (status, [0, 0, 0]));
         assert_eq!(a.describe().group_state.as_str(), "NotReady");
         run(&broker, &format!("topic {remedy}"));
     }
@@ -306,7 +306,7 @@ fn a_group_has_no_tasks_until_its_sources_exist_and_match() {
 }
 
 #[test]
-fn a_new_group_hurries_through_its_initial_delay_unless_a_source_is_missing() {
+fn a_new_group_shortens_its_initial_delay_unless_a_source_is_missing() {
     let broker = start(|properties| {
         _ = properties.set("group.streams.initial.rebalance.delay.ms", "600000")
     });
@@ -321,7 +321,7 @@ fn a_new_group_hurries_through_its_initial_delay_unless_a_source_is_missing() {
 #[test]
 fn a_member_needs_permissions_for_its_group_and_for_each_topic() {
     let mut address = String::new();
-    let broker = start(|properties| address = guard(properties));
+    let broker = start(|properties| address = enable_acls(properties));
     let open = broker.address().to_string();
     operator(&open, &["user", "create", "ada", "--password", "hers"]);
     let allow = |what| run(&broker, &format!("acl create --allow ada --operation {what}"));
@@ -341,7 +341,7 @@ fn a_member_needs_permissions_for_its_group_and_for_each_topic() {
 
     allow("describe --topic app-changelog");
     for _ in 0..2 {
-        let statuses = a.beat();
+        let statuses = a.send_heartbeat();
         assert!(
             statuses[0].status_detail.contains("app-changelog cannot be created"),
             "{statuses:?}"

@@ -93,8 +93,11 @@ fn a_partition_unknown_to_the_coordinator_cannot_be_added_to_a_transaction() {
     let broker = Sapwood::start().expect("a broker");
     let mut bank = bank(&broker);
     let teller = bank.init(60_000);
-    let unheard = bank.add_partition_of(teller, "just-made");
-    assert_eq!((unheard, bank.state().as_str()), (ErrorCode::UnknownTopicOrPartition, "Empty"));
+    let unknown_topic = bank.add_partition_of(teller, "just-made");
+    assert_eq!(
+        (unknown_topic, bank.state().as_str()),
+        (ErrorCode::UnknownTopicOrPartition, "Empty")
+    );
     assert_eq!(bank.add_partition_of(teller, "money"), ErrorCode::None);
     assert_eq!(bank.state(), "Ongoing");
 }

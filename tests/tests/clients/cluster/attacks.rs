@@ -69,18 +69,18 @@ fn await_progress(clients: &mut [Client], kind: usize, began: Instant) {
 fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let mut clients = clients(&cluster);
-    for turn in 0..ROUNDS * 3 {
-        let id = (turn % 3 + 1).to_string();
+    for iteration in 0..ROUNDS * 3 {
+        let id = (iteration % 3 + 1).to_string();
         succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &id]);
-        let broker = &mut cluster.brokers[turn % 3];
+        let broker = &mut cluster.brokers[iteration % 3];
         let began = wait::now();
         broker.stop().expect("a clean shutdown");
         await_progress(&mut clients, 0, began);
         broker.restart().expect("the broker restarts");
     }
     let began = wait::now();
-    for turn in 0.. {
-        let broker = &mut cluster.brokers[turn % 3];
+    for iteration in 0.. {
+        let broker = &mut cluster.brokers[iteration % 3];
         broker.kill();
         let dead = wait::now();
         await_progress(&mut clients, 1, dead);

@@ -62,9 +62,9 @@ fn ship_through(changes: usize, lines_min: u32) {
 
     let began = wait::now();
     let mut times = Vec::new();
-    for turn in 0..changes {
-        let change = ROUND[turn % ROUND.len()];
-        let broker = turn / ROUND.len() % BROKERS + 1;
+    for iteration in 0..changes {
+        let change = ROUND[iteration % ROUND.len()];
+        let broker = iteration / ROUND.len() % BROKERS + 1;
         succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &broker.to_string()]);
         let from_ms = wait::wall_ms();
         carry_out(&mut cluster, change, broker);
@@ -79,12 +79,12 @@ fn ship_through(changes: usize, lines_min: u32) {
     let topic = run_sapwood(&bootstrap, "topic consume logs -e").expect("the topic is read");
     let mut faults = Vec::new();
     for history in &histories {
-        let (lost, doubled) = history.lost_and_doubled(&topic);
+        let (lost, duplicated) = history.lost_and_duplicated(&topic);
         let library = history.library;
         let lines = history.operations.len();
-        println!("{library:?}: {lines} lines, {} lost, {doubled} doubled", lost.len());
+        println!("{library:?}: {lines} lines, {} lost, {duplicated} duplicated", lost.len());
         print_pauses(history, &times);
-        faults.push((lost.len(), doubled));
+        faults.push((lost.len(), duplicated));
     }
     assert_eq!(faults, [(0, 0); 2], "lost and doubled lines");
 }

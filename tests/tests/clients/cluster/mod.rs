@@ -39,10 +39,10 @@ fn survives(kills: u32, stops: u32) {
     let mut shipping = endurance.ship().expect("the client starts");
     let mut rng = rand::rngs::StdRng::seed_from_u64(3);
     let mut slowest = [Duration::ZERO; 2];
-    for turn in 0..kills + stops {
+    for iteration in 0..kills + stops {
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
         let victim = &mut cluster.brokers[rng.random_range(0..3)];
-        let is_killed = turn < kills;
+        let is_killed = iteration < kills;
         if is_killed {
             victim.kill()
         } else {

@@ -51,37 +51,37 @@ impl Scenario {
 fn consumers_continue_after_an_unclean_election_has_lost_records() {
     let cluster = Cluster::start(3).expect("three brokers");
     let reader = Endurance::on(cluster.bootstrap(), "t").expect("librdkafka");
-    let mut story = Scenario { cluster, reader };
+    let mut scenario = Scenario { cluster, reader };
     let settings = ["-c", "min.insync.replicas=1"];
     let create = [&["topic", "create", "t", "--replica-assignment", "1:2"], &settings[..]].concat();
-    succeeds_in_time(&story.cluster, &create);
-    let mut reading = story.reader.start("follow").expect("the reader starts");
-    story.write("kept", 100);
-    story.await_read("kept", 100);
+    succeeds_in_time(&scenario.cluster, &create);
+    let mut reading = scenario.reader.start("follow").expect("the reader starts");
+    scenario.write("kept", 100);
+    scenario.await_read("kept", 100);
 
-    story.cluster.brokers[1].kill();
+    scenario.cluster.brokers[1].kill();
     // Partition, leader, leader epoch, replicas, ISR.
-    story.await_line(&["topic", "describe", "t"], "0 1 0 1,2 1 ");
-    story.write("lost", 50);
-    story.await_read("lost", 50);
-    story.cluster.brokers[0].kill();
-    story.cluster.brokers[1].restart().expect("the broker restarts");
-    story.await_line(&["topic", "describe", "t"], "0 - ");
+    scenario.await_line(&["topic", "describe", "t"], "0 1 0 1,2 1 ");
+    scenario.write("lost", 50);
+    scenario.await_read("lost", 50);
+    scenario.cluster.brokers[0].kill();
+    scenario.cluster.brokers[1].restart().expect("the broker restarts");
+    scenario.await_line(&["topic", "describe", "t"], "0 - ");
 
-    let refused = run_cli(&story.cluster, &["topic", "elect", "t", "--unclean"]);
+    let refused = run_cli(&scenario.cluster, &["topic", "elect", "t", "--unclean"]);
     assert!(refused.err.contains("confirmation requires a terminal: elect"), "{refused:?}");
-    succeeds_in_time(&story.cluster, &["topic", "elect", "t", "--unclean", "--yes"]);
-    story.write("new", 80);
-    story.await_read("new", 80);
+    succeeds_in_time(&scenario.cluster, &["topic", "elect", "t", "--unclean", "--yes"]);
+    scenario.write("new", 80);
+    scenario.await_read("new", 80);
 
-    story.cluster.brokers[0].restart().expect("the broker restarts");
-    succeeds_in_time(&story.cluster, &["cluster", "health"]);
+    scenario.cluster.brokers[0].restart().expect("the broker restarts");
+    succeeds_in_time(&scenario.cluster, &["cluster", "health"]);
     // The broker that had more records has truncated them, so both logs are now the same.
-    succeeds_in_time(&story.cluster, &["topic", "elect", "t"]);
-    story.await_line(&["topic", "describe", "t"], "0 1 ");
+    succeeds_in_time(&scenario.cluster, &["topic", "elect", "t"]);
+    scenario.await_line(&["topic", "describe", "t"], "0 1 ");
     let all =
-        run_cli(&story.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);
+        run_cli(&scenario.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);
     let count = |word: &str| all.out.lines().filter(|line| line.starts_with(word)).count();
     assert_eq!([count("kept"), count("lost"), count("new")], [100, 0, 80], "{all:?}");
-    story.reader.finish(&mut reading).expect("the reader saw no faults");
+    scenario.reader.finish(&mut reading).expect("the reader saw no faults");
 }

@@ -26,9 +26,9 @@ fn only_tls_1_2_and_1_3_are_accepted() {
         CmdOutput::by(&mut openssl).expect("openssl runs")
     };
     for (version, name) in [("-tls1_2", "TLSv1.2"), ("-tls1_3", "TLSv1.3")] {
-        let spoken = openssl(&[version]);
-        assert_eq!(spoken.code, Some(0), "{spoken:?}");
-        assert!(spoken.out.contains(&format!("New, {name}, Cipher is ")), "{spoken:?}");
+        let handshake = openssl(&[version]);
+        assert_eq!(handshake.code, Some(0), "{handshake:?}");
+        assert!(handshake.out.contains(&format!("New, {name}, Cipher is ")), "{handshake:?}");
     }
     for version in ["-tls1", "-tls1_1"] {
         // At its default security level, OpenSSL would not even try.

@@ -15,7 +15,7 @@ use super::{Fixture, LIMIT, fetch, produce, zeros};
 
 /// Encodes a message of format 0 with a valid checksum. `fields` follow the attributes, and may be
 /// malformed.
-fn sealed(attributes: u8, fields: &[u8]) -> Vec<u8> {
+fn with_checksum(attributes: u8, fields: &[u8]) -> Vec<u8> {
     let body = [&[0, attributes][..], fields].concat();
     let shift = |crc: u32, _| (crc >> 1) ^ if crc & 1 == 1 { 0xedb8_8320 } else { 0 };
     let crc = !body.iter().fold(u32::MAX, |crc, byte| (0..8).fold(crc ^ u32::from(*byte), shift));
@@ -29,7 +29,7 @@ fn sealed(attributes: u8, fields: &[u8]) -> Vec<u8> {
 /// Encodes a message of format 0 without a key.
 pub(super) fn message(codec: Compression, value: &[u8]) -> Vec<u8> {
     let fields = [&[0xff; 4][..], &(value.len() as u32).to_be_bytes(), value].concat();
-    sealed(codec.bits() as u8, &fields)
+    with_checksum(codec.bits() as u8, &fields)
 }
 
 fn wrapper(codec: Compression, inner: &[u8]) -> Vec<u8> {
@@ -54,11 +54,11 @@ fn attacks() -> Vec<(&'static str, Vec<u8>, ErrorCode)> {
         ("huge size", patched(8, &huge), CorruptMessage),
         ("negative size", patched(8, &(-2_i32).to_be_bytes()), CorruptMessage),
         ("size of zero", patched(8, &[0; 4]), CorruptMessage),
-        ("huge key", sealed(0, &huge), CorruptMessage),
-        ("bytes after the value", sealed(0, &[0xff; 9]), CorruptMessage),
+        ("huge key", with_checksum(0, &huge), CorruptMessage),
+        ("bytes after the value", with_checksum(0, &[0xff; 9]), CorruptMessage),
         ("truncated second message", [&good[..], &good[..20]].concat(), CorruptMessage),
-        ("unknown codec", sealed(7, &[0xff; 8]), CorruptMessage),
-        ("wrapper without a value", sealed(1, &[0xff; 8]), CorruptMessage),
+        ("unknown codec", with_checksum(7, &[0xff; 8]), CorruptMessage),
+        ("wrapper without a value", with_checksum(1, &[0xff; 8]), CorruptMessage),
         ("wrapper without messages", wrapper(Snappy, b""), CorruptMessage),
         ("damaged lz4", message(Lz4, &[0; 40]), CorruptMessage),
         ("false snappy size", message(Snappy, &[0xff, 0xff, 0xff, 0xff, 0x0f]), CorruptMessage),

@@ -151,7 +151,7 @@ const KNOWN: &[(&str, &[Row])] = &[
 ];
 
 /// Returns the differences that no row lists, and the rows that list no difference.
-pub(crate) fn sort_out(found: &[Difference]) -> (Vec<&Difference>, Vec<&'static Row>) {
+pub(crate) fn unlisted_and_stale(found: &[Difference]) -> (Vec<&Difference>, Vec<&'static Row>) {
     let mut unlisted = Vec::from_iter(found);
     let mut stale = Vec::new();
     for row in KNOWN.iter().flat_map(|(_, rows)| *rows) {

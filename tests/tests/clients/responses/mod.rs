@@ -44,7 +44,7 @@ const START_LIMIT: Duration = Duration::from_secs(180);
 fn responses_are_those_of_kafka_except_for_the_listed_differences() {
     let mut found = compare(apache::VERSION, Versions::Current);
     found.extend(compare("3.9.1", Versions::Dropped));
-    let (unlisted, stale) = known::sort_out(&found);
+    let (unlisted, stale) = known::unlisted_and_stale(&found);
     let mut versions: BTreeMap<String, Vec<i16>> = BTreeMap::new();
     for difference in unlisted {
         versions.entry(difference.to_string()).or_default().push(difference.version);

@@ -113,7 +113,7 @@ impl Harness {
             for topic in CLIENTS.map(name) {
                 for record in records {
                     let sent = producer.send(Record { topic: topic.clone(), ..record.clone() });
-                    deliveries.push(sent.await.expect("the producer has room"));
+                    deliveries.push(sent.await.expect("the producer has buffer space"));
                 }
             }
             producer.flush().await;

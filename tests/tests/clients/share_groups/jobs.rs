@@ -60,17 +60,17 @@ fn hands_out_to(cluster: &Cluster, client: &str, peer: fn() -> anyhow::Result<Pe
             }
         });
     };
-    let mut doomed = start("4");
+    let mut first_process = start("4");
     each(&|queue| {
-        queue.gather(4);
+        queue.await_workers(4);
         runs_twenty_jobs_once(queue);
         queue.write("long", 1, 3_600_000);
         queue.until("began", "long", 1);
     });
     let _successor = start("1");
-    each(&|queue| queue.gather(5));
+    each(&|queue| queue.await_workers(5));
     let killed = wait::wall_ms();
-    doomed.kill();
+    first_process.kill();
     each(&|queue| {
         let runs = queue.until("began", "long", 2);
         assert!(runs[1].at_ms >= killed, "{}: {runs:?}", queue.topic);
@@ -134,15 +134,15 @@ impl<'a> Queue<'a> {
     }
 
     /// Writes short jobs until this many workers have run one.
-    fn gather(&self, count: usize) {
+    fn await_workers(&self, count: usize) {
         let mut written = self.events("ended", "short").len();
-        let gathered = wait::until(&format!("{count} workers of {}", self.topic), LIMIT, || {
+        let all_active = wait::until(&format!("{count} workers of {}", self.topic), LIMIT, || {
             self.write("short", 8, 100);
             written += 8;
             // A busy worker may have fetched a job ahead from each broker.
             (workers(&self.until("ended", "short", written - 3)) == count).then_some(())
         });
-        gathered.expect("each worker gets a job");
+        all_active.expect("each worker gets a job");
     }
 
     /// Waits until the broker has an acknowledgement for each job, after which none can run again.
@@ -168,11 +168,12 @@ impl<'a> Queue<'a> {
     fn events(&self, event: &str, kind: &str) -> Vec<Event> {
         let topic = self.topic.to_string();
         let parse = |line: &str| {
-            let [said, at_ms, queue, worker, job] = Vec::from_iter(line.split(' '))[..] else {
+            let [printed_event, at_ms, queue, worker, job] = Vec::from_iter(line.split(' '))[..]
+            else {
                 return None;
             };
             let at_ms = at_ms.parse().ok()?;
-            let is_wanted = said == event && queue == topic && job.starts_with(kind);
+            let is_wanted = printed_event == event && queue == topic && job.starts_with(kind);
             is_wanted.then(|| Event { at_ms, worker: worker.into(), job: job.into() })
         };
         let output = fs::read_to_string(self.log).expect("the output of the workers");

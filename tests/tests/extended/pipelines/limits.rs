@@ -20,7 +20,7 @@ async fn the_trash_of_a_tenant_counts_against_its_quotas() {
     let is_trimmed = || {
         (pipeline.run("topic list --deleted -o name") == "team-a.old\nteam-b.new\n").then_some(())
     };
-    wait::until_slowly("the purges", LIMIT, is_trimmed).expect("the tenant yields");
+    wait::until_slowly("the purges", LIMIT, is_trimmed).expect("the tenant's trash is purged");
     let is_logged = || {
         (pipeline.0.child().output().matches("purged a deleted topic early").count() == 2)
             .then_some(())
@@ -55,6 +55,7 @@ async fn a_deleted_topic_that_fits_its_quota_is_kept_whenever_it_is_deleted() {
         let kept = pipeline.run("topic list --deleted -o name");
         (!kept.contains("last.purged")).then_some(kept)
     };
-    let kept = wait::until_slowly("the purge", LIMIT, trimmed).expect("the tenant yields");
+    let kept =
+        wait::until_slowly("the purge", LIMIT, trimmed).expect("the tenant's trash is purged");
     assert_eq!(kept.lines().count(), topics.len() + 1, "{kept}");
 }

@@ -215,9 +215,9 @@ fn the_keys_work_while_the_broker_hangs_and_the_figures_return_with_it() {
     top.sees("The cluster does not answer");
     top.press("2").lists(&["logs-0"]);
     // With this time limit, the test would fail if a request held up the keys.
-    let mut patient = Top::command(pipeline.0.address());
-    patient.args(["--timeout", "1h"]);
-    let mut connecting = Top::start(patient);
+    let mut with_long_timeout = Top::command(pipeline.0.address());
+    with_long_timeout.args(["--timeout", "1h"]);
+    let mut connecting = Top::start(with_long_timeout);
     connecting.sees("Connecting");
     connecting.press("q").assert_ends_with(0);
     signal::thaw(pipeline.0.pid());

@@ -12,7 +12,7 @@ use protocol::messages::incremental_alter_configs_request::{
 use protocol::messages::{
     AlterConfigsRequest, FetchRequest, IncrementalAlterConfigsRequest, alter_configs_request,
 };
-use sapwood_tests::fixtures::acls::guard;
+use sapwood_tests::fixtures::acls::enable_acls;
 use sapwood_tests::raw_client::frame;
 
 use super::*;
@@ -20,10 +20,10 @@ use super::*;
 const TOPIC_GRANT: &str = "sapwood.grant.dead.letter.topic";
 
 /// Starts a broker with ACLs, and returns a member that is logged in as `ada`.
-async fn guarded(change: impl FnOnce(&mut Properties)) -> (Queue, Worker) {
+async fn start_with_acls(change: impl FnOnce(&mut Properties)) -> (Queue, Worker) {
     let mut address = String::new();
     let queue = Queue::start_with(&[], |properties| {
-        address = guard(properties);
+        address = enable_acls(properties);
         change(properties);
     })
     .await;
@@ -35,7 +35,7 @@ async fn guarded(change: impl FnOnce(&mut Properties)) -> (Queue, Worker) {
 
 #[tokio::test]
 async fn each_fetch_needs_the_group_and_the_topics_of_its_session() {
-    let (queue, mut ada) = guarded(|_| {}).await;
+    let (queue, mut ada) = start_with_acls(|_| {}).await;
     queue.write(3);
     assert_eq!(
         [ada.heartbeat(0).error_code, ada.fetch(1, 0).error_code].map(code),
@@ -81,7 +81,8 @@ async fn a_waiting_fetch_gets_no_record_that_is_written_after_a_revocation() {
     for revocation in ["acl create --deny ada --operation read --topic jobs", "user delete ada -y"]
     {
         let metrics = SocketAddr::from(([127, 0, 0, 1], free_port()));
-        let (queue, ada) = guarded(|it| _ = it.set("metrics.listener", &metrics.to_string())).await;
+        let (queue, ada) =
+            start_with_acls(|it| _ = it.set("metrics.listener", &metrics.to_string())).await;
         queue.run("acl create --allow ada --operation read --topic jobs");
         let first = FetchPartition::default().with_partition_max_bytes(1 << 20);
         let topic =
@@ -105,7 +106,7 @@ async fn a_waiting_fetch_gets_no_record_that_is_written_after_a_revocation() {
 #[tokio::test]
 async fn a_waiting_member_gets_no_record_that_is_written_after_a_revocation() {
     for resource in ["--topic jobs", "--group workers"] {
-        let (queue, mut ada) = guarded(|_| {}).await;
+        let (queue, mut ada) = start_with_acls(|_| {}).await;
         queue.run("acl create --allow ada --consumer --group workers --topic jobs");
         ada.join();
         let request = ada.request(1, 100_000);
@@ -127,7 +128,7 @@ async fn dead_letters_need_the_permissions_that_they_would_bypass() {
     let dir = tempfile::TempDir::new().expect("a directory");
     let audit = dir.path().join("audit.log");
     let (queue, mut ada) =
-        guarded(|it| _ = it.set("audit.log.file", &audit.display().to_string())).await;
+        start_with_acls(|it| _ = it.set("audit.log.file", &audit.display().to_string())).await;
     queue.create_dead_letter_topic().await;
     // No group exists yet.
     queue.run("group config set early errors.deadletterqueue.topic.name=dlq.jobs errors.deadletterqueue.copy.record.enable=true");
@@ -212,7 +213,7 @@ async fn await_refusal(queue: &Queue, reason: &str) {
 /// requests both passed. Here they pass because the group has no topics yet.
 #[tokio::test]
 async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
-    let (queue, mut ada) = guarded(|_| {}).await;
+    let (queue, mut ada) = start_with_acls(|_| {}).await;
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
@@ -236,7 +237,7 @@ async fn a_record_is_copied_only_if_the_author_of_the_settings_may_read_it() {
 /// of its operator.
 #[tokio::test]
 async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
-    let (queue, mut ada) = guarded(|_| {}).await;
+    let (queue, mut ada) = start_with_acls(|_| {}).await;
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
@@ -260,7 +261,7 @@ async fn writing_an_unchanged_value_does_not_take_its_grant_over() {
 /// could not take a grant over.
 #[tokio::test]
 async fn one_request_can_repeat_a_setting_and_take_its_grant_over() {
-    let (queue, mut ada) = guarded(|_| {}).await;
+    let (queue, mut ada) = start_with_acls(|_| {}).await;
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
@@ -288,7 +289,7 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
         ("share.delivery.count.limit", "9"),
     ])
     .await;
-    let here = Sapwood::start_with(|properties| _ = guard(properties)).expect("a broker");
+    let here = Sapwood::start_with(|properties| _ = enable_acls(properties)).expect("a broker");
     let bootstrap = source.broker.address().to_string();
     let link = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
     let client = TestClient::to(here.address());
@@ -310,7 +311,7 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
 async fn two_requests_at_once_do_not_reveal_the_records_of_a_group() {
     const NAME: &str = "errors.deadletterqueue.topic.name";
     const COPY: &str = "errors.deadletterqueue.copy.record.enable";
-    let (queue, ada) = guarded(|_| {}).await;
+    let (queue, ada) = start_with_acls(|_| {}).await;
     queue.create_dead_letter_topic().await;
     queue.join("other");
     queue.run("acl create --allow ada --operation alter-configs --group workers");
@@ -338,7 +339,7 @@ async fn two_requests_at_once_do_not_reveal_the_records_of_a_group() {
 
 #[tokio::test]
 async fn dead_letters_wait_while_their_permission_is_revoked_even_across_a_crash() {
-    let (mut queue, mut ada) = guarded(|_| {}).await;
+    let (mut queue, mut ada) = start_with_acls(|_| {}).await;
     queue.create_dead_letter_topic().await;
     queue.run("acl create --allow ada --operation alter-configs --group workers");
     queue.run("acl create --allow ada --operation write --topic dlq.jobs");
@@ -407,7 +408,7 @@ async fn a_default_quota_for_users_does_not_pause_dead_letters() {
 
 #[tokio::test]
 async fn a_user_does_not_escape_its_quota_with_the_client_id_of_a_broker() {
-    let (queue, mut ada) = guarded(|_| {}).await;
+    let (queue, mut ada) = start_with_acls(|_| {}).await;
     queue.run("acl create --allow ada --consumer --group workers --topic jobs");
     queue.run("quota set --user ada --fetch 1KB");
     queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
@@ -420,7 +421,8 @@ async fn a_user_does_not_escape_its_quota_with_the_client_id_of_a_broker() {
 
 #[tokio::test]
 async fn one_user_cannot_take_all_sessions() {
-    let (queue, mut ada) = guarded(|it| _ = it.set("group.share.max.share.sessions", "4")).await;
+    let (queue, mut ada) =
+        start_with_acls(|it| _ = it.set("group.share.max.share.sessions", "4")).await;
     queue.run("acl create --allow ada --consumer --group workers --topic jobs");
     let mut others = ["a", "b", "c", "d"].map(|member| queue.join(member));
     others.iter_mut().for_each(Worker::assert_idle);

@@ -296,12 +296,12 @@ async fn a_dead_letter_without_content_is_read_from_its_topic_or_reported() {
 /// Regression: the position skipped such dead letters, so that a later replay could not bring them
 /// back.
 #[tokio::test]
-async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
+async fn a_replay_stops_at_a_failure_and_continues_there_after_the_remedy() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create mail");
     let subscribe = "group seek workers --topics mail --to start --execute";
     queue.run(subscribe);
-    for (fault, cure) in [
+    for (fault, remedy) in [
         ("topic delete mail -y", "topic undelete mail"),
         ("group delete-offsets workers --topics mail -y", subscribe),
         (
@@ -317,8 +317,8 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_cure() {
         queue.refuses("queue replay workers", 1, "--skip-failed");
         let after = queue.client().read_as(&name(TOPIC), 1, Isolation::ReadUncommitted).await;
         assert_eq!(after.expect("the jobs"), before.expect("the jobs"), "not even an aborted one");
-        queue.run(cure);
-        assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{cure}");
+        queue.run(remedy);
+        assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{remedy}");
     }
     assert_eq!(queue.jobs(1).await.len(), 6);
 }
@@ -518,8 +518,8 @@ async fn a_replay_names_a_dead_letter_before_it_skips_it() {
         queue.post([failing]).await;
         let words = "queue replay workers --skip-failed -q -o csv";
         let (_, closed) = std::io::pipe().expect("a pipe");
-        let unheard = queue.command(words).stderr(closed).output().expect("it runs");
-        assert_eq!(unheard.status.code(), Some(1));
+        let without_stderr = queue.command(words).stderr(closed).output().expect("it runs");
+        assert_eq!(without_stderr.status.code(), Some(1));
         queue.refuses(words, 1, &format!("cannot replay offset {offset} of dlq.jobs-0"));
         assert_eq!(queue.replay("").0, [0; 4]);
     }
@@ -546,7 +546,7 @@ async fn a_replay_refuses_the_position_of_another_topic() {
     queue.post([dead_letter(GROUP, TOPIC, 0, 0)]).await;
     queue.replay("");
     let admin = queue.client().admin();
-    for (group, cure) in [
+    for (group, remedy) in [
         ("workers.replay", "group seek workers.replay --topics dlq.jobs --to 1 --execute"),
         ("workers.replay.kept", "queue replay workers --from-start -n 1"),
     ] {
@@ -555,7 +555,7 @@ async fn a_replay_refuses_the_position_of_another_topic() {
         queue.recreate_dead_letter_topic(3).await;
         admin.commit_offsets(group, &late).await.expect("it arrives after the deletion");
         queue.refuses("queue replay workers", 1, "belongs to another topic");
-        queue.run(cure);
+        queue.run(remedy);
         assert_eq!(queue.replay("").0, [2, 0, 0, 0], "{group}");
     }
 }

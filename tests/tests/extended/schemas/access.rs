@@ -16,7 +16,7 @@ use super::{Api, LIMIT, enable, record, run};
 fn start() -> (Sapwood, String, [Api; 2]) {
     let mut logins = String::new();
     let broker = Sapwood::start_with(|properties| {
-        logins = acls::guard(properties);
+        logins = acls::enable_acls(properties);
         enable(properties);
         let audit = properties.dir().join("audit.log").display().to_string();
         properties

@@ -25,7 +25,7 @@ impl Secured {
         let authority = Authority::new("ours").expect("an authority");
         let key_store = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
         let broker = Sapwood::start_with(|properties| {
-            acls::guard(properties);
+            acls::enable_acls(properties);
             enable(properties);
             let url = format!("https://{}", properties.get("schema.registry.listener"));
             properties

@@ -20,16 +20,16 @@ const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
 /// `logs` and with all groups.
 struct Harness {
     broker: Sapwood,
-    guarded: SocketAddr,
+    sasl_address: SocketAddr,
     dir: TempDir,
 }
 
 impl Harness {
     fn set() -> Self {
         let dir = TempDir::new().expect("a directory");
-        let mut guarded = String::new();
+        let mut sasl_address = String::new();
         let broker = Sapwood::start_with(|properties| {
-            guarded = add_logins(properties);
+            sasl_address = add_logins(properties);
             properties
                 .set("authorizer.class.name", AUTHORIZER)
                 .set("super.users", "User:ANONYMOUS");
@@ -38,7 +38,7 @@ impl Harness {
         });
         let harness = Self {
             broker: broker.expect("a broker"),
-            guarded: guarded.parse().expect("an address"),
+            sasl_address: sasl_address.parse().expect("an address"),
             dir,
         };
         for topic in ["logs", "secret"] {
@@ -61,7 +61,7 @@ impl Harness {
     }
 
     fn user(&self, name: &str) -> RawClient {
-        RawClient::log_in(self.guarded, name, "known")
+        RawClient::log_in(self.sasl_address, name, "known")
     }
 }
 
@@ -118,7 +118,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
     let mut ada = harness.user("ada");
     ada.call_at_once(3, 11, &fetch(&["logs", "secret"]));
     let login = SaslAuthenticateRequest::default().with_auth_bytes("\0bob\0guessed".into());
-    let mut guesser = RawClient::connect(harness.guarded);
+    let mut guesser = RawClient::connect(harness.sasl_address);
     guesser.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
     assert_ne!(guesser.call(2, &login).error_code, 0);
 

@@ -65,7 +65,7 @@ fn fetch_last(client: &mut RawClient) -> i32 {
     response.throttle_time_ms
 }
 
-fn search_for_youngest() -> ListOffsetsRequest {
+fn search_for_max_timestamp() -> ListOffsetsRequest {
     let partition =
         ListOffsetsPartition::default().with_timestamp(-3).with_current_leader_epoch(-1);
     let topic = ListOffsetsTopic::default()
@@ -75,7 +75,7 @@ fn search_for_youngest() -> ListOffsetsRequest {
 }
 
 #[test]
-fn an_old_consumer_pays_for_the_whole_batch_of_its_record() {
+fn an_old_consumer_is_charged_for_the_whole_batch_of_its_record() {
     let (broker, _) = start();
     run(&broker, "quota set --client raw --fetch 10KB");
     assert!(fetch_last(&mut RawClient::connect(broker.address())) > 1_000);
@@ -83,7 +83,7 @@ fn an_old_consumer_pays_for_the_whole_batch_of_its_record() {
 
 #[test]
 fn the_time_in_every_work_queue_counts_toward_the_request_quota() {
-    let search = search_for_youngest();
+    let search = search_for_max_timestamp();
     let (broker, _) = start();
     run(&broker, "topic create gzipped -p 1 -c compression.type=gzip");
     let recompressed = batch_of("gzipped", RECORDS);
@@ -130,7 +130,7 @@ fn a_search_in_the_store_counts_toward_the_request_quota() {
     run(&broker, "quota set --client raw --request-time 0.2");
     let began = wait::now();
     let is_throttled = |_| {
-        let response = client.call(7, &search_for_youngest());
+        let response = client.call(7, &search_for_max_timestamp());
         assert_eq!(response.topics[0].partitions[0].offset, RECORDS - 1);
         began.elapsed().as_secs() >= 1
     };

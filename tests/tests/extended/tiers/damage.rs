@@ -207,7 +207,7 @@ fn a_verification_reads_the_damage_that_a_dry_run_misses() {
 }
 
 #[test]
-fn a_corrupt_incremental_segment_spoils_only_the_backups_that_need_it() {
+fn a_corrupt_incremental_segment_invalidates_only_the_backups_that_need_it() {
     let folder = Folder::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties.set("remote.backup.keep.ms", "3600000").set("remote.scrub.interval.ms", "1");

@@ -55,13 +55,13 @@ async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Ba
             ..ProducerOptions::default()
         };
         let producer = client.producer(options).expect("a producer");
-        let mut is_well = producer.init_transactions().await.is_ok();
-        while is_well && bank.is_open() {
+        let mut is_usable = producer.init_transactions().await.is_ok();
+        while is_usable && bank.is_open() {
             transfers += 1;
             let name = format!("{number}.{transfers}");
             match transfer(&producer, &ledger, &name, &mut rng, &bank).await {
                 Ok(()) => bank.settle(promised.replace(name)),
-                Err(_) => is_well = abort(&producer).await,
+                Err(_) => is_usable = abort(&producer).await,
             }
         }
     }

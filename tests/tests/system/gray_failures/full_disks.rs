@@ -48,8 +48,8 @@ fn a_group_drains_three_full_disks_and_writes_resume_after_a_trim() {
     probe.run("topic create logs --replica-assignment 1:2:3,2:3:1,3:1:2");
     probe.await_writes(TOPIC, 3);
     probe.await_commit("indexers", TOPIC);
-    for (machine, room) in lab.machines.iter().zip([56, 60, 64]) {
-        machine.disk.fill(RESERVE + room).expect("little room is left");
+    for (machine, headroom) in lab.machines.iter().zip([56, 60, 64]) {
+        machine.disk.fill(RESERVE + headroom).expect("little space is left");
     }
     let mut acknowledged = 0;
     // Writes stop when two disks are full, so ballast fills the third. That takes two passes,

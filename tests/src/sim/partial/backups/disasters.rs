@@ -45,9 +45,9 @@ pub(super) async fn inject(
 /// Loses all machines permanently.
 async fn lose(scenario: &mut Scenario<'_>, second: &mut Harness, is_quiescent: bool) -> Result<()> {
     if is_quiescent {
-        let is_whole =
+        let has_full_isr =
             |it: &Scenario<'_>| out_of_sync(&it.harness.world.metadata.image()).is_none();
-        scenario.until("all replicas are in sync", is_whole).await?;
+        scenario.until("all replicas are in sync", has_full_isr).await?;
         Box::pin(scenario.await_backups()).await?;
         scenario.watch(QUIESCENT_INTERVAL, |_| false).await?;
     }

@@ -87,7 +87,7 @@ async fn delay_steps(scenario: &mut Scenario<'_>) -> Result<()> {
     let delay = Duration::from_millis(scenario.harness.rng.random_range(50..600));
     // A commit would make most of these backups inconsistent.
     scenario.pause_commits(rests);
-    disturb(scenario, (BACKUP_COORDINATOR, late), PacketFault::Delay(delay));
+    inject_packet_fault(scenario, (BACKUP_COORDINATOR, late), PacketFault::Delay(delay));
     scenario.watch(PROMPTLY + 4 * delay, |_| false).await.map(drop)
 }
 
@@ -96,7 +96,7 @@ async fn delay_markers(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("slow markers");
     let from = follower(scenario);
     let delay = Duration::from_millis(scenario.harness.rng.random_range(100..1_200));
-    disturb(scenario, (from, other_follower(from)), PacketFault::Delay(delay));
+    inject_packet_fault(scenario, (from, other_follower(from)), PacketFault::Delay(delay));
     scenario.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
@@ -161,7 +161,7 @@ pub(super) async fn reassign(scenario: &Scenario<'_>, of: &TopicPartition, repli
 }
 
 /// Disturbs the packets from one broker to another, except those of the controllers.
-pub(super) fn disturb(
+pub(super) fn inject_packet_fault(
     scenario: &Scenario<'_>,
     (from, to): (NodeId, NodeId),
     packet_fault: PacketFault,

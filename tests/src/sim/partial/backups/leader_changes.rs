@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::Scenario;
 use super::clients::{attempt, send};
 use super::faults::{
-    BACKUP_COORDINATOR, cut_off_controllers, disturb, elect, other_follower, reassign,
+    BACKUP_COORDINATOR, cut_off_controllers, elect, inject_packet_fault, other_follower, reassign,
 };
 use crate::sim::network::PacketFault;
 use crate::sim::partial::harness::{PROMPTLY, TIMEOUT};
@@ -40,7 +40,7 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
     if scenario.harness.rng.random() {
         Box::pin(elect_lagging_replica(scenario, &of, leader)).await?;
     } else {
-        Box::pin(depose_unawares(scenario, &of, leader)).await?;
+        Box::pin(depose_unnoticed(scenario, &of, leader)).await?;
     }
     scenario.harness.world.network.heal_all();
     scenario.pause_commits(false);
@@ -67,11 +67,15 @@ async fn elect_lagging_replica(
 ) -> Result<()> {
     let world = scenario.harness.world.clone();
     let delay = PacketFault::Delay(Duration::from_millis(100));
-    let flows = disturb(scenario, (leader, BACKUP_COORDINATOR), delay);
+    let flows = inject_packet_fault(scenario, (leader, BACKUP_COORDINATOR), delay);
     let is_written = write(scenario, of).await?;
     // The response with the new high watermark is still under way.
     world.network.add_fault(&flows, PacketFault::Silence);
-    disturb(scenario, (other_follower(leader), BACKUP_COORDINATOR), PacketFault::Firewall);
+    inject_packet_fault(
+        scenario,
+        (other_follower(leader), BACKUP_COORDINATOR),
+        PacketFault::Firewall,
+    );
     elect(scenario, of, BACKUP_COORDINATOR).await;
     // The backup coordinator needs a moment to take the lead.
     scenario.watch(Duration::from_millis(200), |_| false).await?;
@@ -89,7 +93,7 @@ async fn elect_lagging_replica(
 }
 
 /// Replaces a leader that has the last backup generation, but hears nothing more until it has recorded its next snapshot.
-async fn depose_unawares(
+async fn depose_unnoticed(
     scenario: &mut Scenario<'_>,
     of: &TopicPartition,
     leader: NodeId,

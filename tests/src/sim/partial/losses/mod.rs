@@ -85,7 +85,7 @@ fn log_dir(harness: &Harness) -> std::path::PathBuf {
 /// Resizes another program's file, so that the disk of a node is just above
 /// `log.dir.usage.max.percent`.
 pub(super) fn press(harness: &Harness, id: NodeId) -> Result<()> {
-    space::fill(harness, id, space::Depth::Slight)
+    space::fill(harness, id, space::DiskUsage::JustAboveLimit)
 }
 
 pub(super) fn any_node(harness: &mut Harness) -> NodeId {

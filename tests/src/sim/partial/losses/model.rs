@@ -26,7 +26,7 @@ struct Loss {
     age: u64,
     /// The number of later records.
     later: i64,
-    is_pressed: bool,
+    is_under_disk_pressure: bool,
 }
 
 /// A topic, its settings, and the losses that they allow.
@@ -39,9 +39,11 @@ const CHOICES: [Choice; 7] = [
     ("brief", &[("retention.ms", "20000")], |loss| loss.age >= 20),
     ("capped", &[("retention.bytes", "24000")], |loss| loss.later >= RECORDS_MAX),
     ("budget", &[("retention.topic.bytes", "24000"), ("retention.min.ms", "15000")], |loss| {
-        loss.age >= 15 && (loss.later >= RECORDS_MAX || loss.is_pressed)
+        loss.age >= 15 && (loss.later >= RECORDS_MAX || loss.is_under_disk_pressure)
     }),
-    ("elastic", &[("retention.min.ms", "5000")], |loss| loss.age >= 5 && loss.is_pressed),
+    ("elastic", &[("retention.min.ms", "5000")], |loss| {
+        loss.age >= 5 && loss.is_under_disk_pressure
+    }),
 ];
 
 pub(super) struct Model {
@@ -49,7 +51,7 @@ pub(super) struct Model {
     /// The time at which each remaining record was sent.
     sent: BTreeMap<&'static str, BTreeMap<Offset, Instant>>,
     /// True once so many disks have been under pressure that a deletion was needed, and could help.
-    pub(super) is_pressed: bool,
+    pub(super) is_under_disk_pressure: bool,
     /// The deleted topics that nothing may purge.
     pub(super) in_trash: Vec<TopicId>,
 }
@@ -68,7 +70,12 @@ impl Model {
             ..ProducerOptions::default()
         };
         let producer = harness.producer(options)?;
-        Ok(Self { producer, sent: BTreeMap::new(), is_pressed: false, in_trash: Vec::new() })
+        Ok(Self {
+            producer,
+            sent: BTreeMap::new(),
+            is_under_disk_pressure: false,
+            in_trash: Vec::new(),
+        })
     }
 
     /// Tries to write a record to each topic. Returns whether all have taken it.
@@ -106,7 +113,7 @@ impl Model {
             for (offset, at) in std::mem::replace(sent, kept) {
                 let age = at.elapsed().as_secs();
                 let later = end.get() - offset.get() - 1;
-                let loss = Loss { age, later, is_pressed: self.is_pressed };
+                let loss = Loss { age, later, is_under_disk_pressure: self.is_under_disk_pressure };
                 ensure!(
                     allows(&loss),
                     "{name} has lost the record at {offset} without a reason: {loss:?}"

@@ -1,5 +1,6 @@
-//! Bytes, inodes and quotas run short. An early deletion is needed, helps, and is reported; and the
-//! trash yields to live topics.
+//! Bytes, inodes and quotas run short. Records are deleted early only if that is necessary and
+//! frees enough space, and the deletion is reported. The trash is purged to keep live topics
+//! writable.
 
 use std::time::Duration;
 
@@ -22,11 +23,11 @@ const CAPACITY: u64 = 1_000_000_000;
 
 /// How full another program keeps a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Depth {
+pub(super) enum DiskUsage {
     /// A few records above `log.dir.usage.max.percent`.
-    Slight,
+    JustAboveLimit,
     /// So far above it that deleting all records would not end the pressure.
-    Deep,
+    FarAboveLimit,
     /// So full that writes stop, and would not resume either.
     Full,
 }
@@ -37,25 +38,31 @@ pub(super) async fn foreign_file(harness: &mut Harness, model: &mut Model) -> Re
     let brokers = victims.len();
     victims.shuffle(&mut harness.rng);
     victims.truncate(harness.rng.random_range(1..=brokers));
-    let depths = [Depth::Slight, Depth::Slight, Depth::Deep, Depth::Full];
-    let depth = *depths.choose(&mut harness.rng).expect("not empty");
-    harness.log_event(format!("a file fills the disks of {victims:?}: {depth:?}"));
+    let usages = [
+        DiskUsage::JustAboveLimit,
+        DiskUsage::JustAboveLimit,
+        DiskUsage::FarAboveLimit,
+        DiskUsage::Full,
+    ];
+    let usage = *usages.choose(&mut harness.rng).expect("not empty");
+    harness.log_event(format!("a file fills the disks of {victims:?}: {usage:?}"));
     if let Some(other) = harness.world.shape.brokers().into_iter().find(|id| !victims.contains(id))
     {
         // Another disk has been under pressure until a moment ago.
         for _ in 0..6 {
-            fill(harness, other, Depth::Deep)?;
+            fill(harness, other, DiskUsage::FarAboveLimit)?;
             model.watch(harness, 1).await?;
         }
         harness.world.disk(other).set_capacity(None);
         sleep(Duration::from_millis(100)).await;
     }
-    // One of three replicas can step out, and one copy of a deleted topic is enough.
-    model.is_pressed = depth == Depth::Slight && 2 * victims.len() > brokers;
-    let may_purge = depth == Depth::Slight && victims.len() == brokers;
+    // One of three replicas can leave the ISR, and one copy of a deleted topic is enough.
+    model.is_under_disk_pressure =
+        usage == DiskUsage::JustAboveLimit && 2 * victims.len() > brokers;
+    let may_purge = usage == DiskUsage::JustAboveLimit && victims.len() == brokers;
     let deleted = if may_purge { std::mem::take(&mut model.in_trash) } else { Vec::new() };
     for iteration in 0..100 {
-        victims.iter().try_for_each(|id| fill(harness, *id, depth))?;
+        victims.iter().try_for_each(|id| fill(harness, *id, usage))?;
         if iteration % 8 == 0 {
             model.write().await;
         }
@@ -63,10 +70,13 @@ pub(super) async fn foreign_file(harness: &mut Harness, model: &mut Model) -> Re
         model.check(harness)?;
     }
     let has_lost = offsets(harness, "elastic").is_some_and(|it| it.start.get() > 0);
-    ensure!(has_lost == model.is_pressed, "a topic that has opted in does not yield");
+    ensure!(
+        has_lost == model.is_under_disk_pressure,
+        "early deletion does not match the disk pressure"
+    );
     ensure!(!has_lost || is_reported(harness, "of elastic-0 early"), "a loss is not reported");
     let image = harness.world.metadata.image();
-    ensure!(deleted.iter().all(|id| image.trash().is_purged(*id)), "the trash does not yield");
+    ensure!(deleted.iter().all(|id| image.trash().is_purged(*id)), "the trash is not purged");
     ensure!(!may_purge || is_reported(harness, "topic deleted early"), "a purge is not reported");
     let Some(id) = model.in_trash.pop() else { return Ok(()) };
     for disk in harness.world.disks.iter() {
@@ -78,11 +88,11 @@ pub(super) async fn foreign_file(harness: &mut Harness, model: &mut Model) -> Re
 }
 
 /// Resizes the foreign file of a node.
-pub(super) fn fill(harness: &Harness, id: NodeId, depth: Depth) -> Result<()> {
-    let free = match depth {
-        Depth::Slight => CAPACITY * 15 / 100 - RECORD_BYTES as u64 / 2,
-        Depth::Deep => CAPACITY * 12 / 100,
-        Depth::Full => RESERVE * 3 / 4,
+pub(super) fn fill(harness: &Harness, id: NodeId, usage: DiskUsage) -> Result<()> {
+    let free = match usage {
+        DiskUsage::JustAboveLimit => CAPACITY * 15 / 100 - RECORD_BYTES as u64 / 2,
+        DiskUsage::FarAboveLimit => CAPACITY * 12 / 100,
+        DiskUsage::Full => RESERVE * 3 / 4,
     };
     let disk = harness.world.disk(id);
     let file = disk.open(&log_dir(harness).join("foreign"), OpenMode::Create)?;

@@ -1,5 +1,5 @@
-//! A topic is deleted and undeleted while transactions write to it and to a witness. Each
-//! transaction has one outcome in both.
+//! A topic is deleted and undeleted while transactions write to it and to a reference topic.
+//! Each transaction has one outcome in both.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::{any_node, halt};
 use crate::sim::partial::harness::{Harness, TIMEOUT};
 use crate::sim::topics::topic;
 
-const WITNESS: &str = "witness";
+const REFERENCE_TOPIC: &str = "witness";
 
 /// A transactional application.
 struct Application {
@@ -44,20 +44,20 @@ impl Application {
         Ok(Self { id, producer, count: 0, is_open: false, written: BTreeSet::new() })
     }
 
-    /// Begins a transaction with one value in the witness, and in `name` if there is one. Returns
-    /// the value if both have taken it.
+    /// Begins a transaction with one value in the reference topic, and in `name` if there is one.
+    /// Returns the value if both have accepted it.
     async fn begin(&mut self, name: Option<&str>) -> Option<String> {
         self.count += 1;
         self.is_open = self.producer.begin_transaction().is_ok();
         let value = format!("{}-{}", self.id, self.count);
-        for name in name.into_iter().chain([WITNESS]) {
+        for name in name.into_iter().chain([REFERENCE_TOPIC]) {
             let record = Record::new(topic(name), value.clone());
             timeout(TIMEOUT, self.producer.write(record)).await.ok()?.ok()?;
         }
         Some(value)
     }
 
-    /// Ends the open transaction, if there is one. The witness will show its outcome.
+    /// Ends the open transaction, if there is one. The reference topic will show its outcome.
     async fn end(&mut self, commits: bool) {
         if std::mem::take(&mut self.is_open)
             && !(commits && self.producer.commit_transaction().await.is_ok())
@@ -84,7 +84,7 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
         sleep(Duration::from_secs(1)).await;
     }
     let mut name = "out".to_owned();
-    for name in [&*name, WITNESS] {
+    for name in [&*name, REFERENCE_TOPIC] {
         harness.create(NewTopic::new(name), &brokers).await?;
     }
     let mut applications = Vec::new();
@@ -110,8 +110,8 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     let written =
         BTreeSet::from_iter(applications.into_iter().flat_map(|application| application.written));
     let found = read(harness, &name).await?;
-    let witnessed = read(harness, WITNESS).await?;
-    let committed = &witnessed & &written;
+    let in_reference = read(harness, REFERENCE_TOPIC).await?;
+    let committed = &in_reference & &written;
     ensure!(found == committed, "{name} shows {found:?}, but {committed:?} have committed");
     Ok(())
 }
@@ -138,17 +138,17 @@ async fn pass_through_trash(
             application.end(harness.rng.random()).await;
         }
     }
-    disturb(harness).await?;
+    inject_fault(harness).await?;
     let is_renamed = is_recreated || harness.rng.random_ratio(1, 4);
     let name = if is_renamed { format!("old{iteration}") } else { name };
     harness.log_event(format!("the topic returns as {name}"));
     harness.admin().undelete_topic(id, &name).await?;
-    disturb(harness).await?;
+    inject_fault(harness).await?;
     Ok(name)
 }
 
 /// Restarts a node now and then.
-async fn disturb(harness: &mut Harness) -> Result<()> {
+async fn inject_fault(harness: &mut Harness) -> Result<()> {
     sleep(Duration::from_millis(harness.rng.random_range(0..300))).await;
     if harness.rng.random_ratio(1, 4) {
         let victim = any_node(harness);

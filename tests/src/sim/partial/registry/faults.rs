@@ -29,7 +29,7 @@ pub(super) async fn inject_all(
         } else {
             Box::pin(inject(harness, of)).await?;
         }
-        harness.until(of, "a full ISR", is_whole).await?;
+        harness.until(of, "a full ISR", has_full_isr).await?;
     }
     pause(harness, 3_000).await;
     Ok(())
@@ -85,7 +85,7 @@ async fn lose_in_sync_replicas(harness: &mut Harness, of: &TopicPartition) -> Re
     }
     harness.start_stopped().await?;
     let limit = Instant::now() + TIMEOUT;
-    while !is_whole(&harness.partition(of)) {
+    while !has_full_isr(&harness.partition(of)) {
         ensure!(Instant::now() < limit, "{of} does not recover: {:?}", harness.partition(of));
         if harness.partition(of).leader.is_none() {
             let only = std::slice::from_ref(of);
@@ -101,7 +101,7 @@ fn replace_disk(harness: &mut Harness, id: NodeId) {
     harness.world.disk(id).replace();
 }
 
-fn is_whole(partition: &Partition) -> bool {
+fn has_full_isr(partition: &Partition) -> bool {
     partition.leader.is_some() && partition.isr.len() == partition.replicas.len()
 }
 

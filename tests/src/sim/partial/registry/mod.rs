@@ -59,7 +59,8 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     Ok(())
 }
 
-/// Returns a topic for the registry to take over. Its tombstones vanish while a broker is away.
+/// Returns a topic for the registry to take over. Its tombstones are removed while a broker is
+/// down.
 fn eagerly_compacted() -> NewTopic {
     NewTopic::new(TopicName::SCHEMAS)
         .config("cleanup.policy", "compact")

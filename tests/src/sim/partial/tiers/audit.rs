@@ -133,8 +133,8 @@ impl Audit {
         let Offsets { start, local_start, last_stable, end, .. } = leader.offsets;
         ensure!(start >= self.model.facts().trimmed, "trimmed records return with {leader:?}");
         ensure!(end >= remote.end(), "{leader:?} ends within {remote:?}");
-        let is_whole = start == local_start || local_start <= remote.end();
-        ensure!(is_whole, "{leader:?} has removed records beyond {remote:?}");
+        let is_contiguous = start == local_start || local_start <= remote.end();
+        ensure!(is_contiguous, "{leader:?} has removed records beyond {remote:?}");
         let mut own =
             stored.iter().filter(|it| Some(it.remote_segment.epoch_range.epoch) == leader.leads);
         let early = own.find(|it| it.remote_segment.end > last_stable).map(|it| &it.key);

@@ -150,7 +150,7 @@ fn assert_keeps_everything(nodes: &[Properties]) {
 
 #[test]
 #[ignore = "slow: starts three nodes"]
-fn a_majority_founds_the_cluster_if_the_disk_with_the_longest_log_is_lost() {
+fn a_majority_forms_the_cluster_if_the_disk_with_the_longest_log_is_lost() {
     let dir = TempDir::new().expect("a directory");
     let mut nodes = three_nodes(&dir);
     nodes.iter_mut().for_each(use_bootstrap_servers);

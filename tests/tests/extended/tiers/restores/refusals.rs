@@ -143,7 +143,7 @@ fn a_node_that_was_restored_from_another_backup_cannot_join() {
 fn only_a_user_with_cluster_action_may_take_part_in_a_backup() {
     let folder = Folder::create();
     let mut logins = String::new();
-    let tiered = Tiered::start_with(&folder, |properties| logins = acls::guard(properties));
+    let tiered = Tiered::start_with(&folder, |properties| logins = acls::enable_acls(properties));
     let allow = |operation: &str| {
         tiered.log.run(&format!("acl create --allow ada --cluster --operation {operation}"));
     };
