@@ -126,7 +126,8 @@ async fn files_are_printed_in_every_suitable_format() {
     let subdir = kept.subdir.display();
     assert_eq!(printed(&["verify", "-o", "name"], &kept.subdir), format!("{subdir}\n"));
     let csv = printed(&["verify", "--output", "csv"], &kept.subdir);
-    let columns = "folder,segments,batches,records,bytes,holes,first_offset,last_offset,problems\n";
+    let columns =
+        "directory,segments,batches,records,bytes,holes,first_offset,last_offset,problems\n";
     assert!(csv.starts_with(&format!("{columns}{subdir},3,")), "{csv}");
     assert!(csv.ends_with(",0,0,1199,0\n"), "{csv}");
     assert!(printed(&["verify", "--format", "yaml"], &kept.subdir).starts_with("ok: true\n"));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 /// The columns for partitions, with the same names as in JSON.
 const COLUMNS: &[Column] = &[
-    Column::text("folder"),
+    Column::text("directory"),
     Column::number("segments"),
     Column::number("batches"),
     Column::number("records"),
@@ -117,7 +117,7 @@ impl PartitionReport {
 
     fn json(&self) -> Value {
         json!({
-            "folder": self.dir.display().to_string(),
+            "directory": self.dir.display().to_string(),
             "segments": self.segments,
             "batches": self.batches,
             "records": self.records,
