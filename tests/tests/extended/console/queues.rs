@@ -105,7 +105,7 @@ fn metrics(console_clients: &[ConsoleClient]) -> String {
 }
 
 fn assert_one_record_in_each_state(page: &str) {
-    for state in ["held", "waiting", "blocked", "archiving"] {
+    for state in ["acquired", "waiting", "blocked", "archiving"] {
         let sample =
             format!("sapwood_share_{state}_records{{group=\"workers\",topic=\"jobs\"}} 1\n");
         assert!(page.contains(&sample), "{sample}");
