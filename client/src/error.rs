@@ -236,9 +236,9 @@ impl Error {
             }
             Self::Unsupported { what, .. } => Some(what.clone()),
             Self::Refused { code, message, .. } => {
-                let words = message.as_deref().unwrap_or_else(|| advice::meaning(*code));
-                let words = words.trim_end().trim_end_matches('.');
-                Some(format!("{words} ({}, {})", code.name(), code.code()))
+                let reason = message.as_deref().unwrap_or_else(|| advice::meaning(*code));
+                let reason = reason.trim_end().trim_end_matches('.');
+                Some(format!("{reason} ({}, {})", code.name(), code.code()))
             }
             Self::TimedOut { .. } | Self::Controller { .. } | Self::Invalid(_) | Self::Closed => {
                 None

@@ -44,8 +44,8 @@ pub fn print(
 
 /// Prints a record on several lines. Keys and values that are valid JSON are expanded.
 pub fn print_pretty(record: &Record, out: &mut (dyn Write + Send)) -> io::Result<()> {
-    let opened = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| text.into());
-    writeln!(out, "{}", printable_json(format!("{:#}", document(record, opened))))
+    let expanded = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| text.into());
+    writeln!(out, "{}", printable_json(format!("{:#}", document(record, expanded))))
 }
 
 /// Returns the line that [`print`] writes, in chunks of at most 72 KiB. The whole line can be six

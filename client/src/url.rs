@@ -1,4 +1,4 @@
-//! URLs of files or web pages, from which OAuth keys and tokens are read.
+//! URLs of files or HTTP resources, from which OAuth keys and tokens are read.
 
 use std::error::Error;
 use std::fmt;
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum size of a response.
 const BYTES_MAX: usize = 1 << 20;
 
-/// The URL of a file or a web page.
+/// The URL of a file or an HTTP resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Url {
     /// `file:///etc/keys.json`
@@ -165,8 +165,8 @@ pub async fn exchange(request: RequestBuilder) -> io::Result<(StatusCode, Bytes)
         }
         Ok((response.status(), body.into()))
     };
-    let late = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
-    tokio::time::timeout(TIMEOUT, response).await.map_err(|_| late())?
+    let timed_out = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
+    tokio::time::timeout(TIMEOUT, response).await.map_err(|_| timed_out())?
 }
 
 /// Adds the root cause to an error, because reqwest's own message is only "error sending request".

@@ -72,7 +72,7 @@ fn encode_fetch(criterion: &mut Criterion) {
     }
 }
 
-fn cut_frames(criterion: &mut Criterion) {
+fn split_frames(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("frames");
     let frame = produce_frame(1, 1 << 20);
     let mut stream = (frame.len() as i32).to_be_bytes().to_vec();
@@ -92,5 +92,5 @@ fn cut_frames(criterion: &mut Criterion) {
     });
 }
 
-criterion_group!(benches, decode_produce, encode_fetch, cut_frames);
+criterion_group!(benches, decode_produce, encode_fetch, split_frames);
 criterion_main!(benches);

@@ -192,7 +192,7 @@ mod tests {
         for length in 0..whole.len() {
             assert_eq!(Subscription::decode(&whole[..length]), Err(InvalidBytes), "{length}");
         }
-        let lie = [0, 0, 127, 255, 255, 255];
-        assert_eq!(Subscription::decode(&lie), Err(InvalidBytes));
+        let bad_length = [0, 0, 127, 255, 255, 255];
+        assert_eq!(Subscription::decode(&bad_length), Err(InvalidBytes));
     }
 }

@@ -43,7 +43,7 @@ pub trait Field: Sized {
     }
 
     /// Returns the total number of elements in its lists. The limits of extensions need it, because
-    /// the validator does not look into them.
+    /// the validator does not parse them.
     fn elements(&self) -> usize {
         0
     }

@@ -122,11 +122,14 @@ impl FrameDecoder {
     pub fn take(&mut self) -> Result<Option<Bytes>, FrameError> {
         let Some(first) = self.buffer.first_chunk::<SIZE_LEN>() else { return Ok(None) };
         let announced = i32::from_be_bytes(*first);
-        let len = usize::try_from(announced)
-            .map_err(|_| self.guess(*first).unwrap_or(FrameError::Negative(announced)))?;
+        let len = usize::try_from(announced).map_err(|_| {
+            self.detect_other_protocol(*first).unwrap_or(FrameError::Negative(announced))
+        })?;
         let limit = self.limits.frame_len_max;
         if len > limit {
-            return Err(self.guess(*first).unwrap_or(FrameError::TooLong { len, limit }));
+            return Err(self
+                .detect_other_protocol(*first)
+                .unwrap_or(FrameError::TooLong { len, limit }));
         }
         if self.buffer.len() - SIZE_LEN < len {
             return Ok(None);
@@ -160,7 +163,7 @@ impl FrameDecoder {
     }
 
     /// Recognizes other protocols by their first bytes, for a helpful log message.
-    fn guess(&self, first: [u8; SIZE_LEN]) -> Option<FrameError> {
+    fn detect_other_protocol(&self, first: [u8; SIZE_LEN]) -> Option<FrameError> {
         match &first {
             [0x16, 0x03, 0x00..=0x04, _] => Some(FrameError::Tls),
             b"GET " | b"POST" | b"HEAD" | b"PUT " | b"OPTI" | b"DELE" | b"CONN" | b"PRI " => {

@@ -73,8 +73,8 @@ fn take_client_id(frame: &mut Bytes) -> Result<Option<StrBytes>, HeaderError> {
         -1 => return Ok(None),
         len => len,
     };
-    let whole = usize::try_from(len).ok().filter(|whole| *whole <= frame.len());
-    let text = frame.split_to(whole.ok_or(HeaderError::ClientIdLength(len))?);
+    let valid_len = usize::try_from(len).ok().filter(|valid_len| *valid_len <= frame.len());
+    let text = frame.split_to(valid_len.ok_or(HeaderError::ClientIdLength(len))?);
     // Kafka accepts any bytes, so this decoder does too.
     let replaced = |_| StrBytes::from_string(String::from_utf8_lossy(&text).into_owned());
     Ok(Some(StrBytes::from_utf8(text.clone()).unwrap_or_else(replaced)))

@@ -89,8 +89,8 @@ mod tests {
 
     #[test]
     fn the_fields_round_trip_and_are_optional() {
-        let said = with_on_disk(FetchPartition::default(), Some(Offset(3)), Offset(7));
-        let partitions = vec![said, FetchPartition::default()];
+        let reported = with_on_disk(FetchPartition::default(), Some(Offset(3)), Offset(7));
+        let partitions = vec![reported, FetchPartition::default()];
         let topic = FetchTopic::default().with_partitions(partitions);
         let request = FetchRequest::default().with_topics(vec![topic]);
         let frame = codec::encode_request(18, 1, None, &request).expect("it can be encoded");

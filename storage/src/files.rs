@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, Weak};
 use crate::disk::{AnyDisk, AnyFile, AnyMap, Disk, DiskFile, OpenMode};
 use crate::lock;
 
-/// The types of a disk's files and maps.
+/// The type of a disk's files.
 type FileOf = AnyFile;
 
 /// Half of the maximum number of slots that one sweep of the clock's hand visits.

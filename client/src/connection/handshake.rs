@@ -57,7 +57,7 @@ impl Versions {
             return unsupported(format!("this client does not support {api:?}"));
         };
         let Some(theirs) = self.of(api as i16) else {
-            if self.is_of_controller() {
+            if self.is_controller() {
                 return Err(Error::Controller { address: address.clone() });
             }
             return unsupported(format!("it does not support {api:?}"));
@@ -74,9 +74,9 @@ impl Versions {
     }
 
     /// Returns whether the peer is a controller, which unlike a broker does not support Metadata.
-    fn is_of_controller(&self) -> bool {
-        let speaks = |api: ApiKey| self.of(api as i16).is_some();
-        speaks(ApiKey::DescribeQuorum) && !speaks(ApiKey::Metadata)
+    fn is_controller(&self) -> bool {
+        let supports = |api: ApiKey| self.of(api as i16).is_some();
+        supports(ApiKey::DescribeQuorum) && !supports(ApiKey::Metadata)
     }
 }
 

@@ -19,11 +19,11 @@ pub(super) fn describe(error: &io::Error) -> String {
             "the broker reset the connection".into()
         }
         _ => {
-            let words = error.to_string();
+            let message = error.to_string();
             let resolver = "failed to lookup address information: ";
-            match words.strip_prefix(resolver) {
+            match message.strip_prefix(resolver) {
                 Some(cause) => format!("the name does not resolve ({cause})"),
-                None => words.split(" (os error").next().unwrap_or_default().to_owned(),
+                None => message.split(" (os error").next().unwrap_or_default().to_owned(),
             }
         }
     }

@@ -286,10 +286,10 @@ impl Connection {
     ) -> Result<impl Future<Output = Result<(), Error>> + Send + use<R>, Error> {
         let (_, chunks) = self.encode(request, version)?;
         let permit = self.acquire_capacity(&chunks).await?;
-        let (written, left) = oneshot::channel();
+        let (written, flushed) = oneshot::channel();
         self.shared.enqueue(Outgoing { chunks, unanswered: Some((written, permit)) }, None)?;
         let shared = Arc::clone(&self.shared);
-        Ok(async move { left.await.map_err(|_| shared.why_ended()) })
+        Ok(async move { flushed.await.map_err(|_| shared.why_ended()) })
     }
 
     fn next_correlation(&self) -> i32 {

@@ -57,16 +57,16 @@ impl Script {
 }
 
 fn versions(error: i16, apis: &[(ApiKey, i16, i16)]) -> ApiVersionsResponse {
-    let row = |(key, min, max): &(ApiKey, i16, i16)| {
+    let api_version = |(key, min, max): &(ApiKey, i16, i16)| {
         let api = ApiVersion::default().with_api_key(*key as i16);
         api.with_min_version(*min).with_max_version(*max)
     };
     ApiVersionsResponse::default()
         .with_error_code(error)
-        .with_api_keys(apis.iter().map(row).collect())
+        .with_api_keys(apis.iter().map(api_version).collect())
 }
 
-const USUAL: [(ApiKey, i16, i16); 4] = [
+const DEFAULT_APIS: [(ApiKey, i16, i16); 4] = [
     (ApiKey::ApiVersions, 0, 4),
     (ApiKey::Heartbeat, 0, 4),
     (ApiKey::ListGroups, 0, 5),
@@ -86,7 +86,7 @@ fn open(options: ConnectionOptions) -> (Opening, Script) {
 
 async fn connected(options: ConnectionOptions) -> (Connection, Script) {
     let (opening, mut script) = open(options);
-    script.handshake(&USUAL).await;
+    script.handshake(&DEFAULT_APIS).await;
     let connection = opening.await.expect("no panic").expect("the handshake was answered");
     (connection, script)
 }
@@ -201,8 +201,8 @@ async fn the_bytes_in_flight_are_limited() {
 async fn a_request_without_a_response_does_not_delay_others() {
     let (connection, mut script) = connected(ConnectionOptions::default()).await;
     let produce = ProduceRequest::default().with_acks(0);
-    let left = connection.send_unanswered(&produce, 12).await.expect("the connection is open");
-    assert_eq!(left.await, Ok(()));
+    let flushed = connection.send_unanswered(&produce, 12).await.expect("the connection is open");
+    assert_eq!(flushed.await, Ok(()));
     let after = heartbeat(&connection).await;
     let (head, _) = script.request().await.expect("the produce");
     assert_eq!(head.api_key, ApiKey::Produce as i16);
@@ -235,7 +235,7 @@ async fn the_handshake_is_retried_with_a_version_that_the_broker_supports() {
     script.respond(0, head.correlation_id, &versions(unsupported, &old)).await;
     let (head, _) = script.request().await.expect("the second try");
     assert_eq!(head.version, 2);
-    script.respond(2, head.correlation_id, &versions(0, &USUAL)).await;
+    script.respond(2, head.correlation_id, &versions(0, &DEFAULT_APIS)).await;
     let connection = opening.await.expect("no panic").expect("the second try was answered");
     assert_eq!(connection.versions().of(ApiKey::Heartbeat as i16), Some(0..=4));
 }

@@ -49,26 +49,26 @@ impl Consumer {
         let cluster = &self.cluster.clone();
         let request = &request;
         let group = &group;
-        let gone = cluster
+        let deleted_topic = cluster
             .retrying(|| async move {
                 let response = coordinator(cluster, group).await?.call(request).await?;
                 let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-                let mut gone = None;
+                let mut deleted_topic = None;
                 for partition in partitions {
                     let doing = || format!("commit the offsets of group \"{group}\"");
                     match Error::check(partition.error_code, None, doing) {
                         // Retrying does not help for a deleted topic. The offsets of the other
                         // topics are committed.
                         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
-                            gone = Some(error);
+                            deleted_topic = Some(error);
                         }
                         checked => checked?,
                     }
                 }
-                Ok(gone)
+                Ok(deleted_topic)
             })
             .await?;
-        gone.map_or(Ok(()), Err)
+        deleted_topic.map_or(Ok(()), Err)
     }
 
     /// Makes an automatic commit if it is due. If it fails, the next one covers its offsets.
@@ -105,12 +105,12 @@ impl Consumer {
     }
 
     async fn auto_commit(&mut self) {
-        let late = |_| {
+        let timed_out = |_| {
             let doing = "committing offsets".to_owned();
             Err(Error::TimedOut { doing, after: AUTO_COMMIT_TIMEOUT })
         };
         let committed = tokio::time::timeout(AUTO_COMMIT_TIMEOUT, self.commit()).await;
-        if let Err(error) = committed.unwrap_or_else(late) {
+        if let Err(error) = committed.unwrap_or_else(timed_out) {
             tracing::warn!(%error, "offsets were not committed; records may be read again");
         }
     }

@@ -42,7 +42,7 @@ pub(super) struct Fetcher {
     busy: BTreeSet<NodeId>,
     completed: VecDeque<CompletedFetch>,
     /// An error to report after the records that were read before it.
-    late_error: Option<Error>,
+    deferred_error: Option<Error>,
 }
 
 /// The result of one fetch.
@@ -62,7 +62,7 @@ impl Fetcher {
             in_flight: FuturesUnordered::new(),
             busy: BTreeSet::new(),
             completed: VecDeque::new(),
-            late_error: None,
+            deferred_error: None,
         }
     }
 
@@ -84,7 +84,7 @@ impl Fetcher {
 
     /// Saves an error, which the next call to [`Fetcher::drain`] returns.
     pub(super) fn defer_error(&mut self, error: Error) {
-        self.late_error.get_or_insert(error);
+        self.deferred_error.get_or_insert(error);
     }
 
     /// Sends a fetch to every leader that has a fetchable partition and no fetch in flight. Returns
@@ -94,17 +94,17 @@ impl Fetcher {
         let ready: BTreeSet<&TopicPartition> =
             self.completed.iter().map(|fetched| &fetched.partition).collect();
         // Paused partitions do not count, since their records may stay buffered for a long time.
-        let handed_out =
-            ready.iter().filter(|of| positions.get(of).is_some_and(|slot| !slot.paused));
+        let unpaused =
+            ready.iter().filter(|of| positions.get(of).is_some_and(|state| !state.paused));
         let has_ready: BTreeSet<NodeId> =
-            handed_out.filter_map(|of| view.partition(of)?.leader).collect();
+            unpaused.filter_map(|of| view.partition(of)?.leader).collect();
         let mut wanted: BTreeMap<NodeId, BTreeMap<TopicPartition, (Offset, LeaderEpoch)>> =
             BTreeMap::new();
         let mut leaderless = false;
-        for (partition, slot) in positions.iter() {
-            let Position::At { offset, .. } = slot.position else { continue };
-            let resting = slot.not_before.is_some_and(|rest| now < rest);
-            if slot.paused || resting || ready.contains(partition) {
+        for (partition, state) in positions.iter() {
+            let Position::At { offset, .. } = state.position else { continue };
+            let is_backing_off = state.not_before.is_some_and(|retry_at| now < retry_at);
+            if state.paused || is_backing_off || ready.contains(partition) {
                 continue;
             }
             let known = view.partition(partition);
@@ -113,8 +113,8 @@ impl Fetcher {
                 continue;
             };
             let epoch = known.map_or(LeaderEpoch::NONE, |known| known.leader_epoch);
-            let has_more = slot.end.is_some_and(|end| offset < end);
-            if (has_ready.contains(&leader) && !has_more) || slot.to_validate(epoch).is_some() {
+            let has_more = state.end.is_some_and(|end| offset < end);
+            if (has_ready.contains(&leader) && !has_more) || state.to_validate(epoch).is_some() {
                 continue;
             }
             wanted.entry(leader).or_default().insert(partition.clone(), (offset, epoch));
@@ -194,7 +194,7 @@ impl Fetcher {
     ) -> Result<bool, Error> {
         let Response { leader, requested, view, result } = fetched;
         self.busy.remove(&leader);
-        let rest = now + self.cluster.options().backoff.initial;
+        let retry_at = now + self.cluster.options().backoff.initial;
         let response = result.and_then(|response| {
             let doing = || format!("fetch from broker {leader}");
             Error::check(response.error_code, None, doing).map(|()| response)
@@ -204,9 +204,9 @@ impl Fetcher {
             Err(error) if error.is_retriable() => {
                 tracing::debug!(%error, "retrying a fetch");
                 for partition in requested.keys() {
-                    if let Some(slot) = positions.get_mut(partition) {
-                        slot.not_before = Some(rest);
-                        slot.last_error = Some(error.clone());
+                    if let Some(state) = positions.get_mut(partition) {
+                        state.not_before = Some(retry_at);
+                        state.last_error = Some(error.clone());
                     }
                 }
                 return Ok(true);
@@ -225,9 +225,9 @@ impl Fetcher {
                 Ok(()) => {}
                 Err(error) if error.is_retriable() => {
                     wants_metadata |= error.wants_metadata();
-                    if let Some(slot) = positions.get_mut(&partition) {
-                        slot.not_before = Some(rest);
-                        slot.last_error = Some(error);
+                    if let Some(state) = positions.get_mut(&partition) {
+                        state.not_before = Some(retry_at);
+                        state.last_error = Some(error);
                     }
                 }
                 Err(error) => failed = Some(error),
@@ -250,7 +250,7 @@ impl Fetcher {
             }
             if positions
                 .get_mut(partition)
-                .is_some_and(|slot| slot.ignores_out_of_range(leader, Instant::now()))
+                .is_some_and(|state| state.ignores_out_of_range(leader, Instant::now()))
             {
                 let doing = format!("fetch from {partition}");
                 return Err(Error::refused(doing, ErrorCode::UnknownLeaderEpoch, None));
@@ -261,12 +261,12 @@ impl Fetcher {
             return Ok(());
         }
         let bytes = data.records.unwrap_or_default();
-        if let Some(slot) = positions.get_mut(partition) {
-            slot.not_before = None;
-            slot.last_error.take_if(|_| !bytes.is_empty());
+        if let Some(state) = positions.get_mut(partition) {
+            state.not_before = None;
+            state.last_error.take_if(|_| !bytes.is_empty());
             let stable = data.last_stable_offset;
             let committed_only = self.options.isolation == Isolation::ReadCommitted && stable >= 0;
-            slot.end = Some(Offset(if committed_only { stable } else { data.high_watermark }));
+            state.end = Some(Offset(if committed_only { stable } else { data.high_watermark }));
         }
         if bytes.is_empty() {
             return Ok(());
@@ -286,15 +286,15 @@ impl Fetcher {
 
     /// Returns buffered records, and advances the positions past them.
     pub(super) fn drain(&mut self, positions: &mut Positions) -> Result<Vec<Record>, Error> {
-        if let Some(error) = self.late_error.take() {
+        if let Some(error) = self.deferred_error.take() {
             return Err(error);
         }
         let mut records = Vec::new();
         let mut paused = Vec::new();
         while records.len() < self.options.poll_records_max {
             let Some(mut fetched) = self.completed.pop_front() else { break };
-            let slot = positions.get(&fetched.partition);
-            if slot.is_some_and(|slot| slot.paused) {
+            let state = positions.get(&fetched.partition);
+            if state.is_some_and(|state| state.paused) {
                 paused.push(fetched);
                 continue;
             }
@@ -311,7 +311,7 @@ impl Fetcher {
                 Ok(false) => self.completed.push_front(fetched),
                 Err(error) if records.is_empty() => return Err(error),
                 Err(error) => {
-                    self.late_error = Some(error);
+                    self.deferred_error = Some(error);
                     break;
                 }
             }

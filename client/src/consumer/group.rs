@@ -162,11 +162,11 @@ impl Task {
     /// Sends a heartbeat, and handles a rebalance or the loss of the membership. Leaves if the
     /// consumer was not polled in time.
     async fn send_heartbeat(&mut self) {
-        let silent = self.polled.lock().elapsed();
-        if silent > self.options.poll_interval_max {
+        let since_poll = self.polled.lock().elapsed();
+        if since_poll > self.options.poll_interval_max {
             self.leave("the consumer was not polled in time").await;
             let doing = "waiting for the application to poll the consumer".into();
-            self.notify(Event::Lost(Error::TimedOut { doing, after: silent }));
+            self.notify(Event::Lost(Error::TimedOut { doing, after: since_poll }));
             return;
         }
         let Err(error) = self.heartbeat().await else { return };

@@ -43,8 +43,8 @@ impl Consumer {
         let isolation = self.options.isolation;
         let fetch =
             |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
-        let question = (self.identity.clone(), partitions.to_vec());
-        self.pending.commits.resolve(question, fetch).await
+        let key = (self.identity.clone(), partitions.to_vec());
+        self.pending.commits.resolve(key, fetch).await
     }
 
     /// Asks the leaders for the offsets of pending resets.

@@ -259,15 +259,15 @@ impl Consumer {
 
     /// Stops fetching a partition, and keeps its position.
     pub fn pause(&mut self, partition: &TopicPartition) {
-        if let Some(slot) = self.positions.get_mut(partition) {
-            slot.paused = true;
+        if let Some(state) = self.positions.get_mut(partition) {
+            state.paused = true;
         }
     }
 
     /// Resumes fetching a partition.
     pub fn resume(&mut self, partition: &TopicPartition) {
-        if let Some(slot) = self.positions.get_mut(partition) {
-            slot.paused = false;
+        if let Some(state) = self.positions.get_mut(partition) {
+            state.paused = false;
         }
     }
 
@@ -350,9 +350,9 @@ impl Consumer {
     async fn handle_events(&mut self) -> Result<(), Error> {
         while let Some(event) = self.next_event() {
             self.unfinished = Some(event.clone());
-            let taken = self.handle_event(event).await;
+            let handled = self.handle_event(event).await;
             self.unfinished = None;
-            taken?;
+            handled?;
         }
         Ok(())
     }
@@ -388,7 +388,7 @@ mod tests {
 
     use super::*;
 
-    fn may_move<T: Send>(_: &T) {}
+    fn assert_send<T: Send>(_: &T) {}
 
     #[tokio::test(start_paused = true)]
     async fn polling_waits_for_an_unreachable_cluster_without_an_error() {
@@ -454,9 +454,9 @@ mod tests {
         let address = crate::Address::new("127.0.0.1", 1);
         let options = crate::ClusterOptions::new(vec![address]);
         let mut consumer = Consumer::new(Cluster::lazily(options), ConsumerOptions::default());
-        may_move(&consumer);
-        may_move(&consumer.poll(Duration::ZERO));
-        may_move(&consumer.commit());
-        may_move(&consumer.close());
+        assert_send(&consumer);
+        assert_send(&consumer.poll(Duration::ZERO));
+        assert_send(&consumer.commit());
+        assert_send(&consumer.close());
     }
 }

@@ -43,22 +43,18 @@ impl<Q, A> Default for PendingRequest<Q, A> {
 impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
     /// Sends the request unless it is already in flight, and waits for the response. If the caller
     /// stops waiting, it can call again.
-    pub(super) async fn resolve<F>(
-        &mut self,
-        question: Q,
-        send: impl FnOnce(Q) -> F,
-    ) -> Result<A, Error>
+    pub(super) async fn resolve<F>(&mut self, key: Q, send: impl FnOnce(Q) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<A, Error>> + Send + 'static,
     {
-        self.0.take_if(|(pending, _)| *pending != question);
+        self.0.take_if(|(pending, _)| *pending != key);
         let begin = || {
-            let mut asking = JoinSet::new();
-            asking.spawn(send(question.clone()));
-            (question, asking)
+            let mut task = JoinSet::new();
+            task.spawn(send(key.clone()));
+            (key, task)
         };
-        let (_, asking) = self.0.get_or_insert_with(begin);
-        let response = asking.join_next().await;
+        let (_, task) = self.0.get_or_insert_with(begin);
+        let response = task.join_next().await;
         self.0 = None;
         // The task ends without a response only if its runtime shuts down.
         response.and_then(Result::ok).unwrap_or(Err(Error::Closed))
@@ -74,16 +70,12 @@ mod tests {
     use super::*;
 
     /// Waits 0.1 s for a response that takes 1 s.
-    async fn poll(
-        pending: &mut PendingRequest<u8, u8>,
-        question: u8,
-        calls: &mut u32,
-    ) -> Option<u8> {
-        let response = pending.resolve(question, |question| {
+    async fn poll(pending: &mut PendingRequest<u8, u8>, key: u8, calls: &mut u32) -> Option<u8> {
+        let response = pending.resolve(key, |key| {
             *calls += 1;
             async move {
                 sleep(Duration::from_secs(1)).await;
-                Ok(question)
+                Ok(key)
             }
         });
         timeout(Duration::from_millis(100), response)

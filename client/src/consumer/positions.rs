@@ -49,13 +49,13 @@ pub(super) struct PartitionState {
 /// All assigned partitions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Positions {
-    slots: BTreeMap<TopicPartition, PartitionState>,
+    states: BTreeMap<TopicPartition, PartitionState>,
 }
 
 impl Positions {
     /// Adds a partition, unless it is already assigned.
     pub(super) fn add(&mut self, partition: TopicPartition) {
-        let slot = PartitionState {
+        let state = PartitionState {
             position: Position::Initializing,
             paused: false,
             not_before: None,
@@ -64,33 +64,33 @@ impl Positions {
             out_of_range_since: None,
             last_error: None,
         };
-        self.slots.entry(partition).or_insert(slot);
+        self.states.entry(partition).or_insert(state);
     }
 
     pub(super) fn remove(&mut self, partition: &TopicPartition) {
-        self.slots.remove(partition);
+        self.states.remove(partition);
     }
 
     pub(super) fn get(&self, partition: &TopicPartition) -> Option<&PartitionState> {
-        self.slots.get(partition)
+        self.states.get(partition)
     }
 
     pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut PartitionState> {
-        self.slots.get_mut(partition)
+        self.states.get_mut(partition)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &PartitionState)> {
-        self.slots.iter()
+        self.states.iter()
     }
 
     /// Returns the partitions, sorted.
     pub(super) fn partitions(&self) -> Vec<TopicPartition> {
-        self.slots.keys().cloned().collect()
+        self.states.keys().cloned().collect()
     }
 
     /// Returns the offset of the next record to read, if known.
     pub(super) fn offset(&self, partition: &TopicPartition) -> Option<Offset> {
-        match self.slots.get(partition)?.position {
+        match self.states.get(partition)?.position {
             Position::At { offset, .. } => Some(offset),
             Position::Initializing | Position::Resetting(_) => None,
         }
@@ -99,11 +99,11 @@ impl Positions {
     /// Sets a position, which makes pending fetches for the old one obsolete. Does nothing if the
     /// partition is not assigned.
     pub(super) fn set_position(&mut self, partition: &TopicPartition, position: Position) {
-        if let Some(slot) = self.slots.get_mut(partition) {
-            slot.position = position;
-            slot.not_before = None;
-            slot.validated = LeaderEpoch::NONE;
-            slot.out_of_range_since = None;
+        if let Some(state) = self.states.get_mut(partition) {
+            state.position = position;
+            state.not_before = None;
+            state.validated = LeaderEpoch::NONE;
+            state.out_of_range_since = None;
         }
     }
 
@@ -111,48 +111,48 @@ impl Positions {
     pub(super) fn advance(&mut self, partition: &TopicPartition, to: Offset, epoch: LeaderEpoch) {
         // A fetch without a complete batch has no epoch.
         let has_moved = self.offset(partition).is_some_and(|from| from < to);
-        if let Some(slot) = self.slots.get_mut(partition)
+        if let Some(state) = self.states.get_mut(partition)
             && has_moved
         {
-            slot.position = Position::At { offset: to, epoch };
-            slot.out_of_range_since = None;
+            state.position = Position::At { offset: to, epoch };
+            state.out_of_range_since = None;
         }
     }
 
     /// Records that the log of the leader with this epoch contains the records before the position.
     pub(super) fn validated(&mut self, partition: &TopicPartition, leader: LeaderEpoch) {
-        if let Some(slot) = self.slots.get_mut(partition) {
-            slot.validated = leader;
+        if let Some(state) = self.states.get_mut(partition) {
+            state.validated = leader;
         }
     }
 
     /// Returns the partitions without a position.
     pub(super) fn initializing(&self) -> Vec<TopicPartition> {
         let initializing =
-            self.slots.iter().filter(|(_, slot)| slot.position == Position::Initializing);
+            self.states.iter().filter(|(_, state)| state.position == Position::Initializing);
         initializing.map(|(partition, _)| partition.clone()).collect()
     }
 
     /// Returns the partitions with a pending reset.
     pub(super) fn resetting(&self) -> BTreeMap<TopicPartition, OffsetAt> {
-        let wanted = |(partition, slot): (&TopicPartition, &PartitionState)| match slot.position {
+        let wanted = |(partition, state): (&TopicPartition, &PartitionState)| match state.position {
             Position::Resetting(at) => Some((partition.clone(), at)),
             Position::Initializing | Position::At { .. } => None,
         };
-        self.slots.iter().filter_map(wanted).collect()
+        self.states.iter().filter_map(wanted).collect()
     }
 
     /// Returns all known positions, for a commit.
     pub(super) fn to_commit(&self) -> Committed {
-        let committed = |(partition, slot): (&TopicPartition, &PartitionState)| match slot.position
-        {
-            Position::At { offset, epoch } => {
-                let metadata = String::new();
-                let committed = CommittedOffset { offset, leader_epoch: epoch, metadata };
-                Some((partition.clone(), committed))
-            }
-            Position::Initializing | Position::Resetting(_) => None,
-        };
-        self.slots.iter().filter_map(committed).collect()
+        let committed =
+            |(partition, state): (&TopicPartition, &PartitionState)| match state.position {
+                Position::At { offset, epoch } => {
+                    let metadata = String::new();
+                    let committed = CommittedOffset { offset, leader_epoch: epoch, metadata };
+                    Some((partition.clone(), committed))
+                }
+                Position::Initializing | Position::Resetting(_) => None,
+            };
+        self.states.iter().filter_map(committed).collect()
     }
 }

@@ -60,13 +60,13 @@ impl Subscribed {
 
     /// Returns the topics of a view that belong to the subscription.
     fn matching(&self, view: &ClusterView) -> TopicCounts {
-        let fits = |topic: &crate::cluster::Topic| match self {
+        let is_subscribed = |topic: &crate::cluster::Topic| match self {
             Self::Nothing => false,
             Self::Topics(topics, _) => topics.contains(&topic.name),
             // Skip internal topics, as Kafka's client does by default.
             Self::Pattern(pattern, _) => !topic.internal && pattern.is_match(&topic.name),
         };
-        let known = view.topics.values().filter(|topic| fits(topic));
+        let known = view.topics.values().filter(|topic| is_subscribed(topic));
         TopicCounts {
             counts: known.map(|topic| (topic.name.clone(), topic.partitions.len())).collect(),
         }

@@ -46,9 +46,9 @@ impl PartitionState {
 impl Positions {
     /// Returns the positions that must be validated against the partition leaders in this view.
     fn unvalidated(&self, view: &ClusterView) -> BTreeMap<TopicPartition, ReadEpoch> {
-        let to_validate = |(of, slot): (&TopicPartition, &PartitionState)| {
+        let to_validate = |(of, state): (&TopicPartition, &PartitionState)| {
             let known = view.partition(of).filter(|known| known.leader.is_some())?;
-            Some((of.clone(), slot.to_validate(known.leader_epoch)?))
+            Some((of.clone(), state.to_validate(known.leader_epoch)?))
         };
         self.iter().filter_map(to_validate).collect()
     }
@@ -132,7 +132,7 @@ mod tests {
     }
 
     fn needs_validation(positions: &Positions, of: &TopicPartition, leader: i32) -> bool {
-        positions.get(of).and_then(|slot| slot.to_validate(LeaderEpoch(leader))).is_some()
+        positions.get(of).and_then(|state| state.to_validate(LeaderEpoch(leader))).is_some()
     }
 
     #[test]
@@ -159,24 +159,24 @@ mod tests {
     fn an_outdated_leader_resets_the_position_only_if_no_other_appears() {
         let (of, mut positions) = reader();
         let now = Instant::now();
-        let slot = positions.get_mut(&of).expect("it is assigned");
+        let state = positions.get_mut(&of).expect("it is assigned");
         assert!(
-            !slot.ignores_out_of_range(LeaderEpoch(3), now)
-                && !slot.ignores_out_of_range(LeaderEpoch::NONE, now)
+            !state.ignores_out_of_range(LeaderEpoch(3), now)
+                && !state.ignores_out_of_range(LeaderEpoch::NONE, now)
         );
-        assert!(slot.ignores_out_of_range(LeaderEpoch(2), now));
-        assert!(!slot.ignores_out_of_range(LeaderEpoch(2), now + STALE_LEADER_TIMEOUT));
+        assert!(state.ignores_out_of_range(LeaderEpoch(2), now));
+        assert!(!state.ignores_out_of_range(LeaderEpoch(2), now + STALE_LEADER_TIMEOUT));
     }
 
     #[test]
     fn reading_resumes_where_the_logs_diverge() {
         let end = |epoch, end| Some(EpochEnd { epoch: LeaderEpoch(epoch), end: Offset(end) });
-        for (response, goes_on) in
+        for (response, resumes_at) in
             [(end(3, 100), 100), (end(2, 90), 90), (end(3, 110), 110), (end(3, 500), 110)]
         {
             let (of, mut positions) = reader();
             positions.apply_epoch_end(&of, response, None).expect("the epoch is known");
-            assert_eq!(positions.offset(&of), Some(Offset(goes_on)), "{response:?}");
+            assert_eq!(positions.offset(&of), Some(Offset(resumes_at)), "{response:?}");
         }
     }
 

@@ -113,7 +113,7 @@ impl Conditions {
                 Some(number) => Vec::from(number.halves().map(|half| RequiredLiteral::of(&half))),
                 None => vec![RequiredLiteral::of(&operand)],
             }),
-            "~" | "!~" => Test::Contains(in_any_case(&operand)?),
+            "~" | "!~" => Test::Contains(case_insensitive_regex(&operand)?),
             ">" => Test::Compares(Ordering::is_gt),
             ">=" => Test::Compares(Ordering::is_ge),
             "<" => Test::Compares(Ordering::is_lt),
@@ -226,7 +226,7 @@ fn for_each_value(name: &str, record: &Record, each: &mut dyn FnMut(&[u8], bool)
     }
 }
 
-fn in_any_case(text: &str) -> Result<Regex, String> {
+fn case_insensitive_regex(text: &str) -> Result<Regex, String> {
     let mut pattern = RegexBuilder::new(&regex::escape(text));
     pattern.case_insensitive(true).size_limit(PATTERN_BYTES_MAX).dfa_size_limit(PATTERN_BYTES_MAX);
     pattern.build().map_err(|_| "the text after ~ is too long; use a part of it".to_owned())

@@ -165,8 +165,8 @@ fn string_len(text: &[u8]) -> Option<usize> {
     }
 }
 
-/// Returns the position of the first `"` or `\`. Most strings end before a call of `memchr2` has
-/// paid off, so it first tests two words (Warren, "Hacker's Delight", 6-1).
+/// Returns the position of the first `"` or `\`. Most strings end too early for a call of `memchr2`
+/// to be faster, so it first tests two words (Warren, "Hacker's Delight", 6-1).
 #[inline]
 fn quote_or_backslash(text: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::MAX / 0xff;

@@ -42,9 +42,9 @@ impl<'a> Number<'a> {
     }
 
     pub(super) fn compare(self, other: Number<'_>) -> Ordering {
-        let size =
+        let magnitude =
             self.exponent.cmp(&other.exponent).then_with(|| self.digits().cmp(other.digits()));
-        self.sign.cmp(&other.sign).then(if self.sign < 0 { size.reverse() } else { size })
+        self.sign.cmp(&other.sign).then(if self.sign < 0 { magnitude.reverse() } else { magnitude })
     }
 
     /// Returns the two halves of its digits. The decimal point can split only one of them, so every

@@ -11,8 +11,8 @@ use super::report::{Finding, Severity};
 use super::words;
 use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 
-/// The time without a further loss after which a group that reads again counts as repaired.
-const REPAIRED_AFTER_MS: i64 = 60_000;
+/// The time without a further loss after which a group that reads again counts as recovered.
+const RECOVERED_AFTER_MS: i64 = 60_000;
 
 /// The prefix of the groups of kafka-console-consumer.sh, which never commit.
 const CONSOLE_CONSUMER: &str = "console-consumer-";
@@ -77,7 +77,7 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
 /// The lost records never come back. The loss counts as over once the group has moved past them,
 /// and loses no more.
 fn is_losing(backlog: &Backlog) -> bool {
-    backlog.is_in_gap || backlog.lost_ms.is_some_and(|ago| ago < REPAIRED_AFTER_MS)
+    backlog.is_in_gap || backlog.lost_ms.is_some_and(|ago| ago < RECOVERED_AFTER_MS)
 }
 
 fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem {
@@ -106,7 +106,7 @@ fn loss(backlog: &Backlog) -> (String, String) {
         0 => format!(
             "Start its consumers, or accept the loss with `sapwood group seek {group} --topics {topic_word} --to start --execute`."
         ),
-        _ if backlog.is_unassigned => resume_or_forget(backlog),
+        _ if backlog.is_unassigned => resume_or_delete_offsets(backlog),
         _ => format!("`sapwood group describe {group}` shows the members that are too slow."),
     };
     let advice = format!(
@@ -128,7 +128,7 @@ fn lack_of_progress(backlog: &Backlog) -> (String, String) {
         ),
         Backlog { is_unassigned: true, .. } => (
             format!("no longer reads topic {topic}, in which a record has waited for {stalled}"),
-            resume_or_forget(backlog),
+            resume_or_delete_offsets(backlog),
         ),
         Backlog { blocked_partition: Some(index), .. } => (
             format!("has waited for {stalled} behind an open transaction in partition {index} of topic {topic}"),
@@ -172,7 +172,7 @@ fn restart_or_delete(group: &str) -> String {
 }
 
 /// Returns the remedy for offsets in a topic that no member reads.
-fn resume_or_forget(backlog: &Backlog) -> String {
+fn resume_or_delete_offsets(backlog: &Backlog) -> String {
     format!(
         "No member reads the topic. Start one, or delete the offsets with `sapwood group delete-offsets {} --topics {}`.",
         words::argument(&backlog.group, "GROUP"),

@@ -165,7 +165,10 @@ impl NodeFacts {
         let cause = if brokers.is_empty() {
             "There is no active controller.".to_owned()
         } else {
-            format!("{} down and there is no active controller.", self.share(brokers.len()))
+            format!(
+                "{} down and there is no active controller.",
+                self.subject_phrase(brokers.len())
+            )
         };
         let mut details =
             vec!["No leader can be elected, and topics and settings cannot be changed.".to_owned()];
@@ -180,7 +183,7 @@ impl NodeFacts {
         let mut details = Vec::from_iter(affected.iter().map(|broker| broker.describe(state)));
         let cause = match affected.len() {
             1 => details.remove(0),
-            count => format!("{} {state}.", self.share(count)),
+            count => format!("{} {state}.", self.subject_phrase(count)),
         };
         let brokers = affected.iter().map(|broker| broker.id).collect();
         Outage { brokers, cause, details, advice }
@@ -201,7 +204,7 @@ impl NodeFacts {
     }
 
     /// Returns `2 of 3 brokers are`.
-    fn share(&self, count: usize) -> String {
+    fn subject_phrase(&self, count: usize) -> String {
         let all = counted(self.broker_count, "broker");
         format!("{count} of {all} {}", agree(count, "is", "are"))
     }

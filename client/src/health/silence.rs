@@ -11,7 +11,7 @@ use super::timing::{has_ended, is_steady, max_wait_ms};
 use super::words;
 
 /// A silence is reported for this many times as long as the writes have lasted, so that a finished
-/// load is soon forgotten.
+/// bulk load is not reported for long.
 const REPORTED_SPANS: i64 = 10;
 /// The longest time for which a silence is reported, in milliseconds.
 pub const SILENCE_REPORTED_MS_MAX: i64 = 24 * 3_600_000;
@@ -55,7 +55,7 @@ impl<'a> Topic<'a> {
     }
 
     fn problems(&self, refused: &[&Refusal]) -> Vec<Problem> {
-        let is_refused = |client| refused.iter().any(|refusal| is_about(refusal, client));
+        let is_refused = |client| refused.iter().any(|refusal| is_refusal_of(refusal, client));
         if self.is_silent(&self.timing) {
             let last = self
                 .writers
@@ -136,7 +136,7 @@ fn combined(one: EventTiming, other: EventTiming) -> EventTiming {
 
 /// Returns whether a refusal is about this client. A client that fails early has not sent its id
 /// yet.
-fn is_about(Refusal { client: refused, .. }: &Refusal, client: &ClientName) -> bool {
+fn is_refusal_of(Refusal { client: refused, .. }: &Refusal, client: &ClientName) -> bool {
     refused.address == client.address
         && (refused.client_id.is_empty() || refused.client_id == client.client_id)
 }

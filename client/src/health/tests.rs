@@ -76,7 +76,7 @@ fn writes(hosts: &[EventTiming]) -> TopicWrites {
     }
 }
 
-fn seeing(topic: TopicWrites) -> Pipelines {
+fn report_of_writes(topic: TopicWrites) -> Pipelines {
     Pipelines { topics: vec![topic], ..Pipelines::default() }
 }
 
@@ -158,7 +158,7 @@ fn a_refused_join_is_a_warning_with_its_cause_and_explains_no_silence() {
         let text = read(vec![joining(api, code)]).concat();
         assert!(text.contains(&format!("cannot join group indexer: {cause}")), "{text}");
     }
-    let silent = seeing(writes(&[every(1, HOUR, 70)]));
+    let silent = report_of_writes(writes(&[every(1, HOUR, 70)]));
     let cases: [Case; 2] = [
         (
             "a client that has also stopped writing",
@@ -190,11 +190,11 @@ fn refused_records_have_their_real_cause() {
 
 #[test]
 fn only_a_steady_writer_that_stops_is_silent() {
-    let of = |hosts: &[EventTiming]| vec![seeing(writes(hosts))];
+    let of = |hosts: &[EventTiming]| vec![report_of_writes(writes(hosts))];
     let stopped = every(1, HOUR, 70);
     let running = every(1, HOUR, 0);
     let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
-    let crowded = TopicWrites { has_untracked_writers: true, ..writes(&[stopped, running]) };
+    let untracked = TopicWrites { has_untracked_writers: true, ..writes(&[stopped, running]) };
     let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));
     let cases: [Case; 16] = [
         ("no traffic", vec![Pipelines::default()], &[]),
@@ -209,12 +209,12 @@ fn only_a_steady_writer_that_stops_is_silent() {
         ("a slow writer stops", of(&[every(300, 24 * HOUR, 901)]), &[(Warning, SilentTopic)]),
         ("one host stops", of(&[stopped, running]), &[(Warning, SilentClient)]),
         ("a new address replaces it", of(&[stopped, every(1, 65, 0)]), &[]),
-        ("a broker has not seen all hosts", vec![seeing(crowded)], &[]),
+        ("a broker has not seen all hosts", vec![report_of_writes(untracked)], &[]),
         ("the writes have moved", [of(&[stopped]), of(&[every(1, 3, 0)])].concat(), &[]),
-        ("a leader has just changed", vec![seeing(failed_over)], &[]),
+        ("a leader has just changed", vec![report_of_writes(failed_over)], &[]),
         (
             "a refusal explains it",
-            vec![seeing(writes(&[stopped])), refused],
+            vec![report_of_writes(writes(&[stopped])), refused],
             &[(Error, RefusedRecords)],
         ),
     ];
@@ -223,7 +223,7 @@ fn only_a_steady_writer_that_stops_is_silent() {
 
 #[test]
 fn nothing_is_silent_or_said_to_work_while_a_report_is_missing() {
-    let reports = vec![seeing(writes(&[every(1, HOUR, 70)]))];
+    let reports = vec![report_of_writes(writes(&[every(1, HOUR, 70)]))];
     let facts = PipelineFacts { reports, are_complete: false };
     assert_eq!((facts.problems(), facts.last_write_ms("logs")), (Vec::new(), None));
     assert!(facts.summary().contains("unknown"));

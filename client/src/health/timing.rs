@@ -19,7 +19,7 @@ const FREQUENT_INTERVAL_MS: i64 = 10_000;
 const SLOW_STEADY_SECONDS: i64 = 200;
 
 /// Returns whether writes come from a program that is expected to continue, and not from a person
-/// or a short load.
+/// or a short bulk load.
 pub fn is_steady(writes: &EventTiming) -> bool {
     let EventTiming { span_ms, active_seconds, .. } = *writes;
     let is_frequent = span_ms <= active_seconds.saturating_mul(FREQUENT_INTERVAL_MS);

@@ -20,7 +20,7 @@ pub trait Connector: fmt::Debug + Send + Sync {
 
     /// Returns when the peer's certificate expires, as the time since 1970, or `None` if there is
     /// none.
-    fn certificate_ends(&self, _: &Address) -> BoxFuture<'static, Option<Duration>> {
+    fn certificate_expiry(&self, _: &Address) -> BoxFuture<'static, Option<Duration>> {
         async { None }.boxed()
     }
 }

@@ -103,7 +103,7 @@ impl Batches {
     /// broker.
     pub(super) fn plan(&mut self, now: Instant, context: &SendContext<'_>) -> Plan {
         let mut plan = Plan::default();
-        let mut weights: BTreeMap<NodeId, usize> = BTreeMap::new();
+        let mut bytes_per_broker: BTreeMap<NodeId, usize> = BTreeMap::new();
         let count = self.queues.len();
         for step in 0..count {
             let (partition, queue) = self
@@ -132,13 +132,13 @@ impl Batches {
                 plan.unregistered.push(partition.clone());
                 continue;
             }
-            let weight = weights.entry(leader).or_default();
-            if !(context.is_free)(leader) || *weight >= context.request_bytes {
+            let broker_bytes = bytes_per_broker.entry(leader).or_default();
+            if !(context.is_free)(leader) || *broker_bytes >= context.request_bytes {
                 continue;
             }
             match queue.take(identity) {
                 Some(batch) => {
-                    *weight += batch.bytes;
+                    *broker_bytes += batch.bytes;
                     plan.sends.entry(leader).or_default().push(batch);
                 }
                 None => plan.wants_identity |= queue.wants_identity(identity),

@@ -318,10 +318,10 @@ impl Queue {
     }
 
     /// Updates the sequence after a batch was lost.
-    fn forget(&mut self, batch: &Batch, certain: bool) {
+    fn forget(&mut self, batch: &Batch, is_unwritten: bool) {
         let Some(sequence_info) = batch.sequence_info else { return };
         self.is_draining = true;
-        if !certain {
+        if !is_unwritten {
             self.broken = true;
         } else if self.gap.is_none_or(|(number, _)| batch.number < number) {
             self.gap = Some((batch.number, sequence_info.sequence));

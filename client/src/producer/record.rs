@@ -61,10 +61,10 @@ impl Record {
     pub(super) fn size_in_bytes(&self) -> usize {
         /// The maximum overhead of a record: the attributes byte, and six varints of up to five or
         /// ten bytes each.
-        const FRAME: usize = 1 + 5 + 10 + 5 + 5 + 5 + 5;
+        const OVERHEAD_MAX: usize = 1 + 5 + 10 + 5 + 5 + 5 + 5;
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let header = |header: &Header| 10 + header.key.len() + length(&header.value);
-        FRAME
+        OVERHEAD_MAX
             + length(&self.key)
             + length(&self.value)
             + self.headers.iter().map(header).sum::<usize>()

@@ -82,7 +82,7 @@ impl Providers {
     /// Creates the providers that `config.providers` lists in these keys and values.
     pub fn new<'a>(all: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Self, ProviderError> {
         let all: BTreeMap<&str, &str> = all.map(|(key, value)| (key, value.trim())).collect();
-        let names = members(all.get(LIST).copied().unwrap_or_default());
+        let names = list_items(all.get(LIST).copied().unwrap_or_default());
         let named = |name: &str| Ok((name.to_owned(), Provider::new(name, &all)?));
         names.map(named).collect::<Result<_, _>>().map(Self)
     }
@@ -204,7 +204,7 @@ impl AllowedPaths {
             fs::canonicalize(path)
                 .map_err(|error| ProviderError::new(key, format!("{path}: {error}"), remedy))
         };
-        members(list).map(real).collect::<Result<_, _>>().map(Self)
+        list_items(list).map(real).collect::<Result<_, _>>().map(Self)
     }
 
     /// Reads a file, unless it is outside these paths after `..` and symbolic links have been
@@ -236,8 +236,8 @@ fn read_limited(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn members(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim).filter(|member| !member.is_empty())
+fn list_items(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
 impl<'a> Variable<'a> {

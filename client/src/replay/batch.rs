@@ -186,11 +186,11 @@ impl<'a> Source<'a> {
             Read::Record(record) if record.offset == dead_letter.offset => record,
             _ => return Ok(Err("is gone, or its transaction was aborted")),
         };
-        if !dead_letter.is_about(&record, topic) {
+        if !dead_letter.refers_to(&record, topic) {
             return Ok(Err("has another record now"));
         }
-        let is_whole = record.headers.len() < Peek::HEADERS_MAX;
-        Ok(if is_whole { Ok(record) } else { Err("has too many headers") })
+        let has_all_headers = record.headers.len() < Peek::HEADERS_MAX;
+        Ok(if has_all_headers { Ok(record) } else { Err("has too many headers") })
     }
 }
 

@@ -65,7 +65,7 @@ impl DeadLetterRecord {
 
     /// Returns whether the record at the dead letter's offset is its job. A topic reuses offsets if
     /// it is recreated, or has lost records.
-    pub(super) fn is_about(&self, record: &consumer::Record, topic: TopicId) -> bool {
+    pub(super) fn refers_to(&self, record: &consumer::Record, topic: TopicId) -> bool {
         match self.identity {
             Some((id, epoch)) => id == topic && record.leader_epoch <= epoch,
             None => record.timestamp.get() <= self.record.timestamp.get().saturating_add(SKEW_MS),

@@ -78,22 +78,22 @@ impl Connector for Tls {
         async move {
             let host = host.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
             let Stream { reader, writer } = stream.await?;
-            let secured =
+            let tls_stream =
                 connector.connect(host, tokio::io::join(ReadAhead::of(reader), writer)).await;
-            Ok(Stream::new(Records(secured?)))
+            Ok(Stream::new(Records(tls_stream?)))
         }
         .boxed()
     }
 
-    fn certificate_ends(&self, address: &Address) -> BoxFuture<'static, Option<Duration>> {
+    fn certificate_expiry(&self, address: &Address) -> BoxFuture<'static, Option<Duration>> {
         let host = ServerName::try_from(address.host.clone());
         let stream = self.under.connect(address);
         let connector = self.connector.clone();
         async move {
             let Stream { reader, writer } = stream.await.ok()?;
-            let secured =
+            let tls_stream =
                 connector.connect(host.ok()?, tokio::io::join(ReadAhead::of(reader), writer)).await;
-            earliest_expiry(secured.ok()?.get_ref().1.peer_certificates()?)
+            earliest_expiry(tls_stream.ok()?.get_ref().1.peer_certificates()?)
         }
         .boxed()
     }

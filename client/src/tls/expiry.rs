@@ -8,9 +8,9 @@ use x509_cert::der::Decode;
 
 /// Returns the earliest expiry date in a chain, as the time since 1970.
 pub fn earliest_expiry(chain: &[CertificateDer<'_>]) -> Option<Duration> {
-    let ends = |one: &CertificateDer<'_>| {
+    let expiry = |one: &CertificateDer<'_>| {
         let validity = *Certificate::from_der(one).ok()?.tbs_certificate().validity();
         Some(validity.not_after.to_unix_duration())
     };
-    chain.iter().filter_map(ends).min()
+    chain.iter().filter_map(expiry).min()
 }

@@ -32,8 +32,8 @@ impl Jks<'_> {
     /// Returns the certificates that Java trusts: those that are entries, and the first of each
     /// key's chain.
     pub(super) fn trusted(self) -> Vec<CertificateDer<'static>> {
-        let own = self.keys.into_iter().filter_map(|(_, chain)| chain.into_iter().next());
-        own.chain(self.certificates).collect()
+        let leaf = self.keys.into_iter().filter_map(|(_, chain)| chain.into_iter().next());
+        leaf.chain(self.certificates).collect()
     }
 
     /// Returns the first private key, with its certificate chain.

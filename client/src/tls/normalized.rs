@@ -1,6 +1,6 @@
 //! Normalized certificates: copies in the form that rustls accepts.
 //!
-//! Unlike Java, rustls rejects a certificate of version 1, a peer's own certificate that is marked
+//! Unlike Java, rustls rejects a certificate of version 1, a peer's leaf certificate that is marked
 //! as an authority, and a chain in which any extended key usage does not name the peer's role. It
 //! has no options for that, so it validates a chain of normalized copies instead. A copy has
 //! version 3 and only the extensions that rustls is to enforce; [`Original`] checks the others. Its
@@ -27,7 +27,7 @@ pub(super) const SERVER_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 1];
 /// The purpose `clientAuth`.
 pub(super) const CLIENT_AUTH: Id = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 
-/// Java's limit for the issuers that a peer may send, after its own certificate.
+/// Java's limit for the issuers that a peer may send, after its leaf certificate.
 const ISSUERS_MAX: usize = 9;
 /// Limits the issuers with one subject. rustls tries every order of them before it checks a
 /// signature, so an unauthenticated peer could otherwise keep a thread busy for seconds.
@@ -37,27 +37,28 @@ const SAME_SUBJECT_MAX: usize = 3;
 const NO_UNUSED_BITS: &[u8] = &[0];
 const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
 
-/// Returns the normalized copy of a peer's own certificate, for checking its key and its host name.
-pub(super) fn of_peer(own: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
+/// Returns the normalized copy of a peer's leaf certificate, for checking its key and its host
+/// name.
+pub(super) fn of_peer(leaf: &[u8]) -> Result<CertificateDer<'static>, CertificateError> {
     let normalized =
-        Original::parse(own).and_then(|original| keeping(&original, &[ALTERNATIVE_NAMES]));
+        Original::parse(leaf).and_then(|original| keeping(&original, &[ALTERNATIVE_NAMES]));
     normalized.ok_or(CertificateError::BadEncoding)
 }
 
-/// Checks that `own` has a valid chain to one of the authorities, and may be used for `purpose`.
+/// Checks that `leaf` has a valid chain to one of the authorities, and may be used for `purpose`.
 pub(super) fn verify_chain(
-    own: &[u8],
+    leaf: &[u8],
     issuers: &[CertificateDer<'_>],
     authorities: &RootCertStore,
     purpose: Id,
     now: UnixTime,
     algorithms: &[&'static dyn SignatureVerificationAlgorithm],
 ) -> Result<(), Error> {
-    let own = Original::parse(own).ok_or(CertificateError::BadEncoding)?;
-    if !own.is_supported() {
+    let leaf = Original::parse(leaf).ok_or(CertificateError::BadEncoding)?;
+    if !leaf.is_supported() {
         return Err(CertificateError::UnhandledCriticalExtension.into());
     }
-    let normalized = with_constrained_names(&own).ok_or(CertificateError::BadEncoding)?;
+    let normalized = with_constrained_names(&leaf).ok_or(CertificateError::BadEncoding)?;
     let issuers = of_issuers(issuers)?;
     let of_originals: Vec<OfOriginal> = algorithms.iter().copied().map(OfOriginal).collect();
     let algorithms: Vec<&dyn SignatureVerificationAlgorithm> = of_originals
@@ -72,7 +73,7 @@ pub(super) fn verify_chain(
         now,
         &algorithms,
     )?;
-    if own.allows(purpose) { Ok(()) } else { Err(CertificateError::InvalidPurpose.into()) }
+    if leaf.allows(purpose) { Ok(()) } else { Err(CertificateError::InvalidPurpose.into()) }
 }
 
 /// Returns the normalized copies of the certificates that may be part of a chain.

@@ -159,9 +159,9 @@ impl Store {
             Format::Pkcs12 => self.chain(passwords).map_err(|why| self.refused(why))?,
         };
         let key = key.ok_or_else(|| self.refused(Unreadable::NoKey))?;
-        let own = chain.first().ok_or_else(|| self.refused(Unreadable::NoCertificate))?;
-        if Certificate::from_der(own)
-            .is_ok_and(|own| own.tbs_certificate().version() != Version::V3)
+        let leaf = chain.first().ok_or_else(|| self.refused(Unreadable::NoCertificate))?;
+        if Certificate::from_der(leaf)
+            .is_ok_and(|leaf| leaf.tbs_certificate().version() != Version::V3)
         {
             return Err(self.refused(Unreadable::OldCertificate));
         }
@@ -178,13 +178,13 @@ impl Store {
 
     fn archive(&self, passwords: Passwords<'_>) -> Result<Pkcs12Archive, Unreadable> {
         Pkcs12Archive::from_pkcs12(&self.bytes, passwords.store.unwrap_or_default())
-            .map_err(|error| unopened(&error, passwords))
+            .map_err(|error| open_error(&error, passwords))
     }
 
     fn chain(&self, passwords: Passwords<'_>) -> Result<Chain, Unreadable> {
         let password = passwords.store.unwrap_or_default();
         let store = KeyStore::from_pkcs12(&self.bytes, password, Pkcs12ImportPolicy::Relaxed)
-            .map_err(|error| unopened(&error, passwords))?;
+            .map_err(|error| open_error(&error, passwords))?;
         let Some((_, found)) = store.private_key_chain() else { return Ok((None, Vec::new())) };
         let key = PrivateKeyDer::Pkcs8(found.key().as_der().to_vec().into());
         let chain = found.certs().iter().map(|one| one.as_der().to_vec().into());
@@ -200,7 +200,7 @@ pub(super) type Chain = (Option<PrivateKeyDer<'static>>, Vec<CertificateDer<'sta
 
 /// Returns the certificates that have Java's mark of trust, and the certificate of each key.
 fn trusted_in(archive: &Pkcs12Archive) -> Vec<CertificateDer<'static>> {
-    let own = archive.keys.iter().filter_map(|key| {
+    let leaf = archive.keys.iter().filter_map(|key| {
         let mut bags = archive.certs.iter();
         match (&key.local_key_id, &key.friendly_name) {
             (Some(id), _) => bags.find(|bag| bag.local_key_id.as_deref() == Some(id.as_ref())),
@@ -209,12 +209,12 @@ fn trusted_in(archive: &Pkcs12Archive) -> Vec<CertificateDer<'static>> {
         }
     });
     let marked = archive.certs.iter().filter(|bag| bag.trusted);
-    own.chain(marked).map(|bag| bag.cert.as_der().to_vec().into()).collect()
+    leaf.chain(marked).map(|bag| bag.cert.as_der().to_vec().into()).collect()
 }
 
 /// Converts an error from opening a PKCS12 store, which may be caused by a wrong or missing
 /// password.
-fn unopened(error: &p12_keystore::error::Error, passwords: Passwords<'_>) -> Unreadable {
+fn open_error(error: &p12_keystore::error::Error, passwords: Passwords<'_>) -> Unreadable {
     use p12_keystore::error::Error;
     match error {
         Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_) => match passwords.store {

@@ -6,7 +6,7 @@
 //!   trusted certificate sign others.
 //! - The key usage of each certificate in that chain must allow its role. rustls alone checks only
 //!   the extended key usage.
-//! - Only the extended key usage of the peer's own certificate counts. That certificate may be an
+//! - Only the extended key usage of the peer's leaf certificate counts. That certificate may be an
 //!   authority's, or have version 1.
 
 use std::sync::Arc;
@@ -90,13 +90,13 @@ impl Trust {
 
     fn verify_chain(
         &self,
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         purpose: Id,
         now: UnixTime,
     ) -> Result<(), Error> {
         let algorithms = self.algorithms.all;
-        normalized::verify_chain(own, intermediates, &self.authorities, purpose, now, algorithms)
+        normalized::verify_chain(leaf, intermediates, &self.authorities, purpose, now, algorithms)
     }
 }
 
@@ -181,13 +181,13 @@ impl ClientCertVerifier for Clients {
 
     fn verify_client_cert(
         &self,
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        if !self.trust.contains(own) {
-            self.trust.verify_chain(own, intermediates, CLIENT_AUTH, now)?;
-            check_client_usage(own)?;
+        if !self.trust.contains(leaf) {
+            self.trust.verify_chain(leaf, intermediates, CLIENT_AUTH, now)?;
+            check_client_usage(leaf)?;
         }
         Ok(ClientCertVerified::assertion())
     }
@@ -204,17 +204,17 @@ struct Servers {
 impl ServerCertVerifier for Servers {
     fn verify_server_cert(
         &self,
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         host: &ServerName<'_>,
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if !self.trust.contains(own) {
-            self.trust.verify_chain(own, intermediates, SERVER_AUTH, now)?;
+        if !self.trust.contains(leaf) {
+            self.trust.verify_chain(leaf, intermediates, SERVER_AUTH, now)?;
         }
         if self.checks_host {
-            verify_server_name(&ParsedCertificate::try_from(&normalized::of_peer(own)?)?, host)?;
+            verify_server_name(&ParsedCertificate::try_from(&normalized::of_peer(leaf)?)?, host)?;
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -19,9 +19,9 @@ impl Clock {
     /// Describes the skew and its consequence.
     pub fn warning(&self) -> Warning {
         let side = if self.ahead_ms > 0 { "ahead of" } else { "behind" };
-        let apart = SignedDuration::from_secs(self.ahead_ms / 1000).abs();
+        let skew = SignedDuration::from_secs(self.ahead_ms / 1000).abs();
         let detail = format!(
-            "{apart:#} {side} the clocks of the other nodes: no records or offsets expire on this broker"
+            "{skew:#} {side} the clocks of the other nodes: no records or offsets expire on this broker"
         );
         let advice = "correct the clock, and keep all clocks synchronized (NTP)";
         Warning::new(format!("clock of broker {}", self.broker), detail, advice).critical_if(true)

@@ -78,8 +78,8 @@ impl Store {
 pub(super) fn of_cluster(stores: &[Store]) -> Vec<Warning> {
     let states = Vec::from_iter(stores.iter().filter_map(|store| store.state.as_ref()));
     let has_store = states.iter().any(|state| !state.is_absent);
-    let concerned = stores.iter().filter(|store| has_store || store.state.is_some());
-    let mut warnings = Vec::from_iter(concerned.filter_map(Store::warning));
+    let relevant = stores.iter().filter(|store| has_store || store.state.is_some());
+    let mut warnings = Vec::from_iter(relevant.filter_map(Store::warning));
     if let Some(damaged) =
         states.iter().map(|state| state.damaged_partitions).max().filter(|count| *count > 0)
     {
@@ -92,16 +92,16 @@ pub(super) fn of_cluster(stores: &[Store]) -> Vec<Warning> {
         warnings.push(Warning::new("damaged objects", detail, advice).critical_if(true));
     }
     // A rehearsal runs beside the cluster whose backups it reads.
-    let written = || states.iter().copied().filter(|state| !state.is_read_only);
-    warnings.extend(written().find_map(of_late_backup));
+    let writable = || states.iter().copied().filter(|state| !state.is_read_only);
+    warnings.extend(writable().find_map(of_late_backup));
     if let Some(foreign) =
-        written().map(|state| state.foreign_backups).max().filter(|count| *count > 0)
+        writable().map(|state| state.foreign_backups).max().filter(|count| *count > 0)
     {
         let backups = counted(foreign as usize, "backup");
         let detail = format!(
             "the object store has {backups} of another cluster, so no records are deleted there"
         );
-        let advice = foreign_advice(written().any(|state| state.unrelated_backups > 0));
+        let advice = foreign_advice(writable().any(|state| state.unrelated_backups > 0));
         warnings.push(Warning::new("foreign backups", detail, advice));
     }
     warnings

@@ -266,9 +266,9 @@ fn compress_stream<W: Write>(
         Compression::Snappy => compress_snappy(input, out),
         Compression::Lz4 => {
             use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
-            let form =
+            let frame_info =
                 FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB);
-            let mut encoder = FrameEncoder::with_frame_info(form, out);
+            let mut encoder = FrameEncoder::with_frame_info(frame_info, out);
             io::copy(input, &mut encoder)?;
             Ok(encoder.finish()?)
         }
@@ -506,9 +506,9 @@ mod tests {
     #[test]
     fn a_snappy_block_that_declares_gigabytes_is_rejected_without_allocating() {
         // The preamble declares 2^32 − 1 bytes, but no data follows.
-        let lie = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f]);
+        let bad_length = Bytes::from_static(&[0xff, 0xff, 0xff, 0xff, 0x0f]);
         assert!(matches!(
-            decompress(Compression::Snappy, &lie, usize::MAX),
+            decompress(Compression::Snappy, &bad_length, usize::MAX),
             Err(CompressionError::Damaged { codec: Compression::Snappy, .. })
         ));
     }

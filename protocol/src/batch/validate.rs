@@ -346,7 +346,7 @@ impl TimestampRange {
 struct InvalidRecords {
     count: usize,
     any_timestamp: bool,
-    named: Vec<RecordError>,
+    listed: Vec<RecordError>,
 }
 
 impl InvalidRecords {
@@ -376,8 +376,8 @@ impl InvalidRecords {
 
     fn add(&mut self, step: Step, message: impl FnOnce() -> String) {
         self.count += 1;
-        if self.named.len() < RECORD_ERRORS_MAX {
-            self.named.push(RecordError { batch_index: step.at, message: message() });
+        if self.listed.len() < RECORD_ERRORS_MAX {
+            self.listed.push(RecordError { batch_index: step.at, message: message() });
         }
     }
 
@@ -393,7 +393,7 @@ impl InvalidRecords {
                 format!("one or more records have been rejected due to {} errors", self.count),
             )
         };
-        Err(Rejected { record_errors: self.named, ..rejected(code, message) })
+        Err(Rejected { record_errors: self.listed, ..rejected(code, message) })
     }
 }
 

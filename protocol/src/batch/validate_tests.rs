@@ -49,9 +49,9 @@ fn code(records: Bytes, rules: &Rules) -> ErrorCode {
 fn a_valid_batch_is_accepted_without_copying() {
     for codec in Compression::ALL {
         let bytes = batch_with(options(codec), &[Some(b"k"), None], &[NOW.0 + 5, NOW.0]);
-        let taken = produced(bytes.clone(), &rules()).expect("nothing is wrong with it");
-        assert_eq!(taken.batch.bytes().as_ptr(), bytes.as_ptr());
-        assert_eq!(taken.decompressed_len > 0, codec != Compression::None);
+        let accepted = produced(bytes.clone(), &rules()).expect("nothing is wrong with it");
+        assert_eq!(accepted.batch.bytes().as_ptr(), bytes.as_ptr());
+        assert_eq!(accepted.decompressed_len > 0, codec != Compression::None);
     }
 }
 
@@ -239,11 +239,11 @@ fn only_compressed_records_have_a_size_limit() {
 #[test]
 fn a_wrong_max_timestamp_is_corrected() {
     let wrong = changed(&good(), &[(at::MAX_TIMESTAMP, &[0; 8])]);
-    let taken = produced(wrong.clone(), &rules()).expect("Kafka corrects it too");
-    assert_eq!(taken.batch.header().max_timestamp, TimestampMs(NOW.0 + 1));
-    assert_eq!(taken.batch.verify_crc(), Ok(()));
+    let accepted = produced(wrong.clone(), &rules()).expect("Kafka corrects it too");
+    assert_eq!(accepted.batch.header().max_timestamp, TimestampMs(NOW.0 + 1));
+    assert_eq!(accepted.batch.verify_crc(), Ok(()));
     assert_eq!(
-        taken.batch.stored_records(),
+        accepted.batch.stored_records(),
         RecordBatch::parse(wrong).expect("whole").stored_records()
     );
 }
@@ -255,9 +255,12 @@ fn wrong_offsets_within_a_batch_are_corrected() {
         builder.append_at(0, NOW, None, Some(b"a"), &[]).append_at(5, NOW, None, Some(b"b"), &[]);
         let bytes = builder.build(Offset::ZERO).expect("small").into_bytes();
         let bytes = changed(&bytes, &[(at::LAST_OFFSET_DELTA, &[0, 0, 0, 1])]);
-        let taken = produced(bytes, &rules()).expect("Kafka corrects it too");
-        assert_eq!((taken.batch.verify_crc(), taken.batch.header().compression()), (Ok(()), codec));
-        let records = taken.batch.records().expect("decompresses");
+        let accepted = produced(bytes, &rules()).expect("Kafka corrects it too");
+        assert_eq!(
+            (accepted.batch.verify_crc(), accepted.batch.header().compression()),
+            (Ok(()), codec)
+        );
+        let records = accepted.batch.records().expect("decompresses");
         let offsets: Vec<_> = records.map(|record| record.expect("whole").offset.0).collect();
         assert_eq!(offsets, [0, 1]);
     }
@@ -267,14 +270,14 @@ fn wrong_offsets_within_a_batch_are_corrected() {
 fn a_topic_with_its_own_codec_recompresses_batches() {
     let plain = good();
     let own = Rules { compression: Some((Compression::Zstd, Some(1))), ..rules() };
-    let taken = produced(plain.clone(), &own).expect("nothing is wrong with it");
-    assert_eq!(taken.batch.header().compression(), Compression::Zstd);
+    let accepted = produced(plain.clone(), &own).expect("nothing is wrong with it");
+    assert_eq!(accepted.batch.header().compression(), Compression::Zstd);
     let before: Vec<_> =
         RecordBatch::parse(plain).and_then(|b| b.records()).expect("whole").collect();
-    let after: Vec<_> = taken.batch.records().expect("decompresses").collect();
+    let after: Vec<_> = accepted.batch.records().expect("decompresses").collect();
     assert_eq!(before, after);
-    assert_eq!(taken.batch.verify_crc(), Ok(()));
-    assert_eq!(RecordBatch::parse(taken.batch.bytes().clone()), Ok(taken.batch));
+    assert_eq!(accepted.batch.verify_crc(), Ok(()));
+    assert_eq!(RecordBatch::parse(accepted.batch.bytes().clone()), Ok(accepted.batch));
 }
 
 #[test]
@@ -285,8 +288,8 @@ fn a_batch_that_is_too_large_without_compression_is_rejected() {
     let plain = Rules { compression: Some((Compression::None, None)), ..rules() };
     assert_eq!(code(bytes.clone(), &plain), ErrorCode::MessageTooLarge);
     let wide = Rules { max_batch_size: 5 << 20, ..plain };
-    let taken = produced(bytes, &wide).expect("it fits");
-    assert!(taken.batch.size_in_bytes() > 4 << 20);
+    let accepted = produced(bytes, &wide).expect("it fits");
+    assert!(accepted.batch.size_in_bytes() > 4 << 20);
 }
 
 proptest! {

@@ -103,7 +103,7 @@ impl RecordBatch {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
         let count = self.header().record_count;
         match self.header().compression() {
-            Compression::None => walk_whole(stored, count, visit).map(|()| 0),
+            Compression::None => walk_uncompressed(stored, count, visit).map(|()| 0),
             codec => {
                 let mut decompressed = Decompressor::new(codec, stored, limit)?;
                 walk(&mut decompressed, count, visit).map(|()| limit - decompressed.left)
@@ -113,7 +113,11 @@ impl RecordBatch {
 }
 
 /// Reads uncompressed records. This is the hot path of every produce request.
-fn walk_whole(mut rest: &[u8], count: i32, mut visit: impl FnMut(Step)) -> Result<(), BatchError> {
+fn walk_uncompressed(
+    mut rest: &[u8],
+    count: i32,
+    mut visit: impl FnMut(Step),
+) -> Result<(), BatchError> {
     if count < 0 {
         return Err(Stop::Record(RecordProblem::Count).at(0));
     }

@@ -53,7 +53,7 @@ impl Golden {
         assert!(frame.is_empty(), "{} {}: {} bytes left", self.api, self.version, frame.len());
         let client_id = head.client_id.as_deref();
         let again = encode_request(self.version, head.correlation_id, client_id, &request);
-        self.is_again(again);
+        self.assert_same_bytes(again);
         request
     }
 
@@ -62,11 +62,11 @@ impl Golden {
         let correlation_id = decode_correlation_id(&mut frame).expect("a broker sent it");
         let response: R = decode_response(self.version, &mut frame).expect("a broker sent it");
         assert!(frame.is_empty(), "{} {}: {} bytes left", self.api, self.version, frame.len());
-        self.is_again(encode_response(R::KEY, self.version, correlation_id, &response));
+        self.assert_same_bytes(encode_response(R::KEY, self.version, correlation_id, &response));
         response
     }
 
-    fn is_again(&self, encoded: Result<Chunks, EncodeError>) {
+    fn assert_same_bytes(&self, encoded: Result<Chunks, EncodeError>) {
         let mut again = encoded.expect("what was decoded encodes").into_bytes();
         again.advance(4);
         assert_eq!(again, self.frame, "{} {}", self.api, self.version);

@@ -22,8 +22,8 @@ messages! {
         bytes: i64,
         /// True if this cluster has written or claimed it. Otherwise it is foreign.
         is_own: bool,
-        /// True if it is foreign, and may have records that this cluster has never had: it was not
-        /// restored from it or a later one.
+        /// True if it is foreign, and may have records that this cluster has never had: the cluster
+        /// was not restored from this backup or a later one.
         is_unrelated: bool,
         /// True if it has each transaction completely or not at all, no partition is behind, and it
         /// is not damaged.

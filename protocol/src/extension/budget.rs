@@ -52,8 +52,8 @@ messages! {
     /// partition, so a request for the start 0 only asks for that.
     #[derive(Debug, Default)]
     FreeSpace {
-        /// The broker with that disk. With −1, the starts are local ones: tiered topics give up
-        /// only records that the store has.
+        /// The broker with that disk. With −1, the starts are local ones: tiered topics offload
+        /// only records that the object store has.
         replica: i32,
         /// The partitions.
         partitions: Vec<NewStart>,

@@ -30,9 +30,9 @@ messages! {
         /// The weakest `acks` of its recent writes, after `min.acks`: 0, 1 or −1 (all). `None` if
         /// it has written none.
         acks: Option<i16>,
-        /// The total time for which quotas have held it back, in milliseconds.
+        /// The total time for which quotas have throttled it, in milliseconds.
         throttled_ms: i64,
-        /// True if a quota has held it back within the last 10 seconds.
+        /// True if a quota has throttled it within the last 10 seconds.
         is_throttled: bool,
         /// The topics that it has written or read.
         topics: Vec<TopicActivity>,
@@ -92,7 +92,7 @@ messages! {
         limit_thousandths: i64,
         /// The current use, in the same unit.
         used_thousandths: i64,
-        /// The total time for which it has held clients back, in milliseconds.
+        /// The total time for which it has throttled clients, in milliseconds.
         throttled_ms: i64,
     }
 }

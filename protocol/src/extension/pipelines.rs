@@ -119,7 +119,7 @@ messages! {
         topic: String,
         /// The writes of all clients together.
         timing: EventTiming,
-        /// The time for which each of its partitions has had the same leader; 0 while one has none.
+        /// The time since the last leader change in any of its partitions; 0 while one has none.
         settled_ms: i64,
         /// The clients that have written it.
         writers: Vec<Writer>,

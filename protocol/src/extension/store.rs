@@ -35,7 +35,7 @@ messages! {
         /// The first offset that neither the leader nor an intact remote segment has, if there is
         /// one.
         lost_start: Option<i64>,
-        /// The end of the lost offsets that follow it without a break.
+        /// The end of the lost offsets that follow it without a gap.
         lost_end: Option<i64>,
     }
 

@@ -117,7 +117,7 @@ messages! {
 }
 
 wire_enum! {
-    /// A step in the life of a link.
+    /// A transition in the lifecycle of a link.
     #[derive(Default)]
     LinkAction: i8 {
         /// Stops copying, and makes this cluster accept new records. It cannot be undone.

@@ -27,7 +27,7 @@ messages! {
         source_cluster_id: String,
         /// The state.
         state: LinkState,
-        /// The actions that lead on from this state.
+        /// The actions that are possible in this state.
         actions: Vec<LinkAction>,
         /// The linked topics, sorted by name.
         topics: Vec<LinkedTopicDescription>,

@@ -10,7 +10,7 @@
 //!
 //! Every move improves one goal and does not harm a more important one, so planning terminates, and
 //! a balanced cluster needs no moves. A partition with a replica on a broker that is down stays as
-//! it is. A cordoned broker may give replicas away, but gets none.
+//! it is. A cordoned broker may lose replicas, but gets none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -75,13 +75,13 @@ impl Planner {
         self.balance_layout();
         let is_significant = self.is_significant(&before);
         let before = self.loads();
-        // An exchange harms no other goal, but may open up a move that improves one.
+        // An exchange harms no other goal, but may enable a move that improves one.
         let kinds = [MoveKind::Leaders, MoveKind::Replicas, MoveKind::WarmLeaders];
-        while kinds.into_iter().any(|kind| self.level_traffic(kind)) {
-            while self.level_traffic(MoveKind::Leaders) {}
+        while kinds.into_iter().any(|kind| self.balance_traffic(kind)) {
+            while self.balance_traffic(MoveKind::Leaders) {}
             self.balance_layout();
         }
-        let margin = 2 * self.traffic_share().1;
+        let margin = 2 * self.traffic_average_and_tolerance().1;
         let mut after = self.loads();
         after.retain(|id, load| load.traffic + margin < before[id].traffic);
         Imbalance { is_significant, overloaded: after.into_keys().collect() }
@@ -89,14 +89,14 @@ impl Planner {
 
     /// Pursues all goals except traffic.
     fn balance_layout(&mut self) {
-        let level = |planner: &mut Self, goal| {
-            planner.level(goal, Pass::Direct) || planner.level(goal, Pass::Any)
+        let equalize = |planner: &mut Self, goal| {
+            planner.equalize(goal, Pass::Direct) || planner.equalize(goal, Pass::Any)
         };
         while self.spread_over_racks()
-            || level(self, Goal::TopicReplicas)
-            || level(self, Goal::Bytes)
+            || equalize(self, Goal::TopicReplicas)
+            || equalize(self, Goal::Bytes)
             || self.swap_for_bytes()
-            || level(self, Goal::Replicas)
+            || equalize(self, Goal::Replicas)
         {}
         while self.spread_leaders() {}
     }
@@ -156,11 +156,11 @@ impl Planner {
         let mut has_changed = false;
         for index in 0..self.partitions.len() {
             let Planned { replicas, topic, .. } = &self.partitions[index];
-            let crowded = replicas.iter().copied().max_by_key(|at| {
+            let most_colocated = replicas.iter().copied().max_by_key(|at| {
                 let node = &self.nodes[*at];
                 (self.in_rack(index, *at, *at), node.topics[*topic].replicas, node.weight)
             });
-            let Some(from) = crowded.filter(|_| self.is_movable(index)) else { continue };
+            let Some(from) = most_colocated.filter(|_| self.is_movable(index)) else { continue };
             let others: Vec<usize> = replicas.iter().copied().filter(|at| *at != from).collect();
             if let Ok(to) = self.best_broker(index, &others)
                 && self.in_rack(index, to, from) < self.in_rack(index, from, from)
@@ -196,7 +196,7 @@ impl Planner {
 
     /// Moves at most one replica of each partition. Starts with the largest partitions to balance
     /// bytes, and with the smallest to balance replica counts.
-    fn level(&mut self, goal: Goal, pass: Pass) -> bool {
+    fn equalize(&mut self, goal: Goal, pass: Pass) -> bool {
         let count = self.partitions.len();
         let mut has_changed = false;
         for number in 0..count {
@@ -253,7 +253,7 @@ impl Planner {
         })
     }
 
-    /// Exchanges large replicas for smaller ones of the same topic. This levels bytes when every
+    /// Exchanges large replicas for smaller ones of the same topic. This balances bytes when every
     /// single move would unbalance a topic.
     fn swap_for_bytes(&mut self) -> bool {
         let Some(band) = self.bytes_band() else { return false };
@@ -272,10 +272,10 @@ impl Planner {
         if gap(self).is_none() {
             return false;
         }
-        let offered =
+        let candidates =
             self.partitions.iter().enumerate().filter(|(at, _)| self.may_move(*at, to, from));
-        let mut offered: BTreeSet<_> =
-            offered.map(|(at, one)| (one.topic, one.weight, at)).collect();
+        let mut candidates: BTreeSet<_> =
+            candidates.map(|(at, one)| (one.topic, one.weight, at)).collect();
         let mut has_changed = false;
         for index in 0..self.partitions.len() {
             let (Some(gap), Planned { topic, weight, .. }) = (gap(self), &self.partitions[index])
@@ -289,10 +289,10 @@ impl Planner {
             if *weight == 0 || least > most || !self.may_move(index, from, to) {
                 continue;
             }
-            let smallest = offered.range((*topic, least, 0)..=(*topic, most, usize::MAX)).next();
+            let smallest = candidates.range((*topic, least, 0)..=(*topic, most, usize::MAX)).next();
             if let Some(smaller) = smallest.copied().filter(|(.., at)| self.may_move(*at, to, from))
             {
-                offered.remove(&smaller);
+                candidates.remove(&smaller);
                 self.replace(index, from, to);
                 self.replace(smaller.2, to, from);
                 has_changed = true;

@@ -24,13 +24,13 @@ pub fn place(
     let rings = [State::Available, State::Cordoned, State::Full, State::Down]
         .map(|state| ring(brokers, state));
     let replicas = |position: usize| {
-        let mut waiting: Vec<&Broker> =
+        let mut candidates: Vec<&Broker> =
             rings.iter().flat_map(|ring| candidate_order(ring, position)).collect();
         let mut chosen: Vec<&Broker> = Vec::with_capacity(replication_factor);
         while chosen.len() < replication_factor {
             let best =
-                (0..waiting.len()).min_by_key(|at| waiting[*at].rank(chosen.iter().copied()));
-            chosen.push(waiting.remove(best.expect("there is a broker for each replica")));
+                (0..candidates.len()).min_by_key(|at| candidates[*at].rank(chosen.iter().copied()));
+            chosen.push(candidates.remove(best.expect("there is a broker for each replica")));
         }
         chosen.into_iter().map(|broker| broker.id).collect()
     };

@@ -4,7 +4,7 @@
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition
 //! their rack already has (KIP-36). [`place`] assigns new partitions to equally ranked brokers
 //! round-robin. A [`Planner`] changes existing partitions: it uses only brokers in
-//! [`State::Available`], and prefers those with less load. [`balance_disks`] levels the log
+//! [`State::Available`], and prefers those with less load. [`balance_disks`] balances the log
 //! directories of one broker, and [`drain_disks`] empties some of them. All are pure functions of
 //! their input.
 

@@ -1,4 +1,4 @@
-//! Levels the traffic of the brokers. This is the least important goal of
+//! Balances the traffic of the brokers. This is the least important goal of
 //! [balancing](super::balance).
 //!
 //! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a
@@ -62,9 +62,9 @@ struct Bounds {
 impl Planner {
     /// Shifts traffic from busy brokers to quiet ones, the widest gaps first. Returns whether it
     /// has changed anything.
-    pub(super) fn level_traffic(&mut self, kind: MoveKind) -> bool {
+    pub(super) fn balance_traffic(&mut self, kind: MoveKind) -> bool {
         let Some(bytes) = self.bytes_band() else { return false };
-        let (average, tolerance) = self.traffic_share();
+        let (average, tolerance) = self.traffic_average_and_tolerance();
         let gain_min = match kind {
             MoveKind::Leaders | MoveKind::WarmLeaders => (average / 100).max(1),
             MoveKind::Replicas => (tolerance / 2).max(COPY_GAIN_MIN),
@@ -95,7 +95,7 @@ impl Planner {
     }
 
     /// Returns the average traffic of a broker, and the tolerated deviation from it.
-    pub(super) fn traffic_share(&self) -> (u64, u64) {
+    pub(super) fn traffic_average_and_tolerance(&self) -> (u64, u64) {
         let total: u64 = self.running().map(|node| node.load.traffic).sum();
         let average = total / self.running().count().max(1) as u64;
         (average, (average / 100 * TOLERANCE_PERCENT).max(TOLERANCE_MIN))
@@ -119,7 +119,7 @@ impl Planner {
             MoveKind::WarmLeaders => (busy.load.traffic / busy.load.leaders.max(1) / 4).max(1),
             MoveKind::Leaders | MoveKind::Replicas => bounds.gain_min,
         };
-        let worth = |given: RoleTransfer, taken: Option<RoleTransfer>| {
+        let score = |given: RoleTransfer, taken: Option<RoleTransfer>| {
             let back = taken.map_or(Load::default(), |taken| taken.load);
             let gain = given.load.traffic.checked_sub(back.traffic)?;
             let keeps_counts = match taken {
@@ -151,7 +151,7 @@ impl Planner {
             .into_iter()
             .take(CANDIDATES_MAX)
             .flat_map(|given| returns.iter().map(move |taken| (given, *taken)));
-        let useful = pairs.filter_map(|(given, taken)| Some((worth(given, taken)?, given, taken)));
+        let useful = pairs.filter_map(|(given, taken)| Some((score(given, taken)?, given, taken)));
         let (_, given, taken) = useful.max_by(|one, other| one.0.total_cmp(&other.0))?;
         Some((given.index, taken.map(|taken| taken.index)))
     }

@@ -238,12 +238,12 @@ impl<'a> Client<'a> {
         };
         let salted = self.hash.salt(self.password, &salt, iterations);
         let keys = Keys::of(self.hash, &salted);
-        let unproven = format!("c={},r={nonce}", to_base64(GS2_HEADER.as_bytes()));
-        let transcript = format!("{},{},{unproven}", self.bare, message.text());
+        let without_proof = format!("c={},r={nonce}", to_base64(GS2_HEADER.as_bytes()));
+        let transcript = format!("{},{},{without_proof}", self.bare, message.text());
         self.signature = keys.signature(self.hash, &transcript);
         let client = self.hash.sign(&salted, b"Client Key");
         let proof = xor(&client, &self.hash.sign(&keys.stored, transcript.as_bytes()));
-        Ok(format!("{unproven},p={}", to_base64(&proof)))
+        Ok(format!("{without_proof},p={}", to_base64(&proof)))
     }
 
     /// Checks that the server knows the password too.

@@ -205,8 +205,8 @@ type Step<T> = Result<T, ValidationProblem>;
 impl Walk<'_> {
     fn fields(&mut self, fields: &'static [Field]) -> Step<()> {
         for field in fields {
-            let here = field.exists_in(self.version) && field.tag_in(self.version).is_none();
-            if here {
+            let is_inline = field.exists_in(self.version) && field.tag_in(self.version).is_none();
+            if is_inline {
                 self.field = field.name;
                 self.value(field)?;
             }

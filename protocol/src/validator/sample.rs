@@ -164,7 +164,7 @@ impl Sample<'_> {
                 && self.shape != Shape::Untagged
                 && (self.shape == Shape::Plain || self.random.one_in(2))
             {
-                tagged.push((tag, self.apart(|sample| sample.value(field))));
+                tagged.push((tag, self.capture(|sample| sample.value(field))));
             }
         }
         if self.shape == Shape::Odd && self.random.one_in(8) {
@@ -182,7 +182,7 @@ impl Sample<'_> {
     }
 
     /// Runs `write`, and returns its output instead of appending it.
-    fn apart(&mut self, write: impl FnOnce(&mut Self)) -> Vec<u8> {
+    fn capture(&mut self, write: impl FnOnce(&mut Self)) -> Vec<u8> {
         let before = std::mem::take(&mut self.out);
         write(self);
         std::mem::replace(&mut self.out, before)

@@ -69,7 +69,7 @@ fn generated_bodies_round_trip() {
                 let mut rest = Bytes::from(sample.clone());
                 let message = B::read(&mut rest, version).unwrap_or_else(|e| panic!("{what}: {e}"));
                 assert!(rest.is_empty(), "{what}: {} bytes are left of {message:?}", rest.len());
-                // Some fields are dropped on purpose: see message/own/describe_log_dirs.rs and
+                // Some fields are dropped on purpose: see codec/own/describe_log_dirs.rs and
                 // list_offsets.rs. OffsetCommit 1 has a commit time, which later versions lack.
                 let drops_a_field =
                     (B::KEY == ApiKey::DescribeLogDirs && !B::IS_REQUEST && version == 5)
@@ -111,7 +111,7 @@ fn odd_but_valid_bodies_pass_and_decode() {
 
 /// Damages a body: wrong lengths and counts, flipped bits, truncation, repetition.
 fn mutate(body: &mut Vec<u8>, random: &mut Random) {
-    const LIES: [&[u8]; 9] = [
+    const BAD_LENGTHS: [&[u8]; 9] = [
         &[0x7f, 0xff, 0xff, 0xff],
         &[0xff, 0xff, 0xff, 0xff],
         &[0xff, 0xff, 0xff, 0xfe],
@@ -126,9 +126,9 @@ fn mutate(body: &mut Vec<u8>, random: &mut Random) {
         let at = random.below(body.len() + 1);
         match random.below(5) {
             0 => {
-                let lie = LIES[random.below(LIES.len())];
-                let end = body.len().min(at + lie.len());
-                body.splice(at..end, lie.iter().copied());
+                let bad_length = BAD_LENGTHS[random.below(BAD_LENGTHS.len())];
+                let end = body.len().min(at + bad_length.len());
+                body.splice(at..end, bad_length.iter().copied());
             }
             1 if at < body.len() => body[at] ^= 1 << random.below(8),
             2 if at < body.len() => body[at] = body[at].wrapping_add(1),
@@ -240,8 +240,8 @@ fn default_values_of_tagged_fields_are_never_sent() {
 
 #[test]
 fn the_metadata_request_that_asks_for_150_gigabytes_is_refused() {
-    let lie = [0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0];
-    let error = check(ApiKey::Metadata, 1, &lie).expect_err("the length is wrong");
+    let bad_length = [0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0];
+    let error = check(ApiKey::Metadata, 1, &bad_length).expect_err("the length is wrong");
     assert_eq!(error.field, "topics");
     assert!(matches!(error.problem, ValidationProblem::Length { left: 4, .. }), "{error}");
 }

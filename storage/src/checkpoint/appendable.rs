@@ -40,15 +40,21 @@ pub(crate) struct Block {
 impl Block {
     /// Returns the first block of a file.
     pub(crate) fn first(offsets: &Offsets) -> Self {
-        Self::seal(0, &String::from_iter(offsets.iter().map(|(of, at)| line(of, Some(*at)))))
+        Self::with_checksum(
+            0,
+            &String::from_iter(offsets.iter().map(|(of, at)| line(of, Some(*at)))),
+        )
     }
 
     /// Returns the block that follows the one with the checksum `previous`.
     pub(crate) fn after(previous: u32, changes: &Changes) -> Self {
-        Self::seal(previous, &String::from_iter(changes.iter().map(|(of, at)| line(of, *at))))
+        Self::with_checksum(
+            previous,
+            &String::from_iter(changes.iter().map(|(of, at)| line(of, *at))),
+        )
     }
 
-    fn seal(previous: u32, lines: &str) -> Self {
+    fn with_checksum(previous: u32, lines: &str) -> Self {
         let checksum = crc32c_of_two(&previous.to_be_bytes(), lines.as_bytes());
         Self { text: format!("{lines}={checksum:08x}\n"), checksum }
     }
@@ -56,7 +62,7 @@ impl Block {
     /// Returns the block at the start of `content`, if it is intact.
     fn read(previous: u32, content: &[u8]) -> Option<Self> {
         let lines = content.split(|byte| *byte == b'=').next()?;
-        let block = Self::seal(previous, std::str::from_utf8(lines).ok()?);
+        let block = Self::with_checksum(previous, std::str::from_utf8(lines).ok()?);
         content.starts_with(block.text.as_bytes()).then_some(block)
     }
 

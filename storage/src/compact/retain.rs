@@ -110,7 +110,7 @@ impl BatchFilter<'_> {
         let header = batch.header();
         let is_producers_last = self.is_producers_last(header);
         // The last batch of a producer has its last sequence number. The last batch of a group has
-        // the segment's end offset, from which a start completes an interrupted swap.
+        // the segment's end offset, from which recovery completes an interrupted swap.
         let mut decision = Decision {
             discard: false,
             is_obsolete_marker: false,

@@ -78,8 +78,8 @@ impl Swap {
         Ok(swap)
     }
 
-    /// Commits the swap durably (steps 1 and 2). The log file is renamed last, because its name is
-    /// the commit record.
+    /// Commits the swap durably (steps 1 and 2). The log file is renamed last, because that rename
+    /// is the commit point.
     pub fn commit(&self, disk: &AnyDisk, sync_dir: &DirSync) -> io::Result<()> {
         for kind in [TransactionIndex, Log] {
             disk.rename(&self.path(kind, Cleaned), &self.path(kind, FileState::Swap))?;

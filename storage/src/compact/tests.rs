@@ -170,11 +170,11 @@ impl World {
     }
 
     fn last_records(&self) -> BTreeMap<ProducerId, LastRecord> {
-        let word = |state: &crate::producer::ProducerState| LastRecord {
+        let last_record = |state: &crate::producer::ProducerState| LastRecord {
             last_data_offset: state.last_batch().map(|batch| batch.last_offset),
             epoch: state.epoch,
         };
-        self.producers.iter().map(|(id, state)| (id, word(state))).collect()
+        self.producers.iter().map(|(id, state)| (id, last_record(state))).collect()
     }
 
     /// Runs one pass starting at `from`, and returns where the next pass would start. Fails on a
@@ -468,9 +468,9 @@ fn a_power_cut_loses_no_records_and_the_next_round_continues() {
             finish(&world.disk.any(), dir()).expect("no fault");
             assert_eq!(latest(&world.committed()), before, "cut {cut}, seed {seed}");
             let names = world.disk.list(dir()).expect("readable");
-            let odd = |name: &str| name.ends_with(".swap") || name.ends_with(".cleaned");
+            let is_leftover = |name: &str| name.ends_with(".swap") || name.ends_with(".cleaned");
             assert!(
-                !names.iter().any(|entry| odd(&entry.name)),
+                !names.iter().any(|entry| is_leftover(&entry.name)),
                 "cut {cut}, seed {seed}: {names:?}"
             );
             assert_index_lists_aborted_transactions(&world);

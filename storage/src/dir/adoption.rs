@@ -4,7 +4,7 @@
 //! | step of [`adopt`] | after a crash |
 //! |---|---|
 //! | 1. write `sapwood-last-process` in each log dir | the dirs are still Kafka's |
-//! | 2. rename Kafka's metadata log to [`KEPT_METADATA_DIR`] | a start is refused; the next adoption reads the renamed log |
+//! | 2. rename Kafka's metadata log to [`KEPT_METADATA_DIR`] | startup is refused; the next adoption reads the renamed log |
 //! | 3. write the file that stops Kafka, and the adopted metadata | the same |
 //! | 4. give each dir an ID, if Kafka before 3.7 has not | the same |
 //! | 5. write `sapwood-log-dirs` in each dir, the metadata dir last | the same, until the last one is durable |

@@ -159,7 +159,7 @@ pub(super) fn sync_appended(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
 }
 
 /// Rewrites the appendable checkpoints in Kafka's format. A damaged one counts as empty, as it does
-/// at a start.
+/// at startup.
 pub(super) fn convert_for_kafka(disk: &AnyDisk, log_dir: &Path) -> io::Result<()> {
     for checkpoint in left_appendable(disk, log_dir) {
         let offsets = match checkpoint.read(disk, log_dir) {

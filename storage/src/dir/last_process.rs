@@ -62,7 +62,7 @@ impl Process {
         Builder::from_custom_bytes(random.into_bytes()).into_uuid()
     }
 
-    fn writes_the_file(id: Uuid) -> bool {
+    fn is_sapwood_id(id: Uuid) -> bool {
         id.get_version() == Some(Version::Custom)
     }
 }
@@ -83,7 +83,7 @@ impl LogDir {
         }
         // After an adoption, the last registration is Kafka's, which does not write the file.
         let is_known = |id: Uuid| {
-            !Process::writes_the_file(id)
+            !Process::is_sapwood_id(id)
                 || text.split_whitespace().any(|known| known.parse() == Ok(id))
         };
         let has_missed_a_process = registered.is_some_and(|id| !is_known(id));

@@ -3,7 +3,7 @@
 //!
 //! | step | after a crash |
 //! |---|---|
-//! | 1. write that file in each dir | a start is refused; the next restore begins again |
+//! | 1. write that file in each dir | startup is refused; the next restore begins again |
 //! | 2. empty each dir, and give it a new identity | the same |
 //! | 3. write the logs, the checkpoints, and then the metadata | the same |
 //! | 4. remove the file from each dir | the same, until the last one is gone |
@@ -95,7 +95,7 @@ impl DirContent {
     fn of(disk: &AnyDisk, path: &Path) -> io::Result<Self> {
         let entries = disk.list(path)?;
         let metadata = names_in(disk, &path.join(METADATA_DIR))?;
-        let is_formatting = |DirEntry { name, is_dir }: &DirEntry| {
+        let is_from_formatting = |DirEntry { name, is_dir }: &DirEntry| {
             is_allowed_in_empty_dir(name)
                 || name == identity::FILE_NAME
                 || (!is_dir && name.starts_with("sapwood-"))
@@ -105,7 +105,7 @@ impl DirContent {
         // cluster id and no partitions.
         let identity = Identity::read(disk, path)?.and_then(Result::ok);
         let has_never_joined = identity.is_some_and(|identity| identity.cluster_id.is_none())
-            && entries.iter().all(|entry| is_formatting(entry) || entry.name == METADATA_DIR)
+            && entries.iter().all(|entry| is_from_formatting(entry) || entry.name == METADATA_DIR)
             && metadata.iter().all(|name| is_our_journal(name));
         if has_log && has_never_joined {
             return Ok(Self::Empty);
@@ -114,7 +114,7 @@ impl DirContent {
             Self::Used
         } else if entries.iter().any(|entry| entry.name == MARKER_FILE_NAME) {
             Self::Unfinished
-        } else if entries.iter().all(is_formatting) {
+        } else if entries.iter().all(is_from_formatting) {
             Self::Empty
         } else {
             Self::Unused
@@ -186,7 +186,7 @@ impl Restoring {
         record_siblings(&Vec::from_iter(&self.log_dirs), metadata_dir, metadata_id)
             .map_err(io::Error::other)?;
         write_metadata()?;
-        // A log dir comes last, because a start syncs it even if this process is killed first.
+        // A log dir comes last, because startup syncs it even if this process is killed first.
         for dir in self.separate.iter().chain(&self.log_dirs) {
             dir.disk.remove_file(&dir.path.join(MARKER_FILE_NAME))?;
             dir.disk.sync_dir(&dir.path)?;

@@ -123,7 +123,7 @@ pub fn check_siblings(
     lost: &[String],
 ) -> Result<BTreeSet<String>, SiblingsError> {
     let is_lost = |id: &DirectoryId| lost.contains(&id.to_string());
-    // The setting would otherwise stay unnoticed until the day on which that disk is not mounted.
+    // Otherwise a stale setting would later hide the fact that this disk is not mounted.
     if let Some((id, path)) = present(dirs).into_iter().find(|(id, _)| is_lost(id)) {
         return Err(SiblingsError::NotLost { id, path });
     }

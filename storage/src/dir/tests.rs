@@ -36,8 +36,8 @@ fn partition(topic: &str, partition: i32) -> TopicPartition {
 fn an_empty_dir_is_formatted_and_keeps_its_identity() {
     let disk = MemDisk::new();
     let cluster_id = ClusterId::new("ours").expect("legal");
-    let alone = Owner { cluster_id: None, ..owner(1) };
-    let mut first = open(&disk, &alone).expect("formats");
+    let without_cluster = Owner { cluster_id: None, ..owner(1) };
+    let mut first = open(&disk, &without_cluster).expect("formats");
     assert_eq!(first.identity().cluster_id, None, "its node has no cluster yet");
     first.join(&cluster_id).expect("it belongs to none");
     first.join(&cluster_id).expect("it belongs to this one");
@@ -176,11 +176,11 @@ fn a_dir_with_logs_but_without_identity_is_never_formatted() {
 #[test]
 fn a_dir_with_partitions_belongs_to_a_cluster_or_is_damaged() {
     let disk = MemDisk::new();
-    let alone = Owner { cluster_id: None, ..owner(1) };
-    drop(open(&disk, &alone).expect("formats"));
+    let without_cluster = Owner { cluster_id: None, ..owner(1) };
+    drop(open(&disk, &without_cluster).expect("formats"));
     // The power was cut while the node was creating its cluster.
     disk.create_dir(&Path::new(DIR).join("__cluster_metadata-0")).expect("the disk has space");
-    let dir = open(&disk, &alone).expect("there is no partition yet");
+    let dir = open(&disk, &without_cluster).expect("there is no partition yet");
     dir.create_partition(&partition("apache_logs", 0)).expect("the disk has space");
     drop(dir);
     let refused = open(&disk, &owner(1)).expect_err("whose logs are these?");

@@ -71,7 +71,7 @@ impl AnyDisk {
 }
 
 impl MemDisk {
-    /// Returns this disk as the rest of the crate takes it.
+    /// Wraps this disk in an [`AnyDisk`], which the rest of the crate uses.
     pub fn any(&self) -> AnyDisk {
         AnyDisk::Mem(self.clone())
     }

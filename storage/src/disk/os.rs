@@ -80,8 +80,8 @@ impl Disk for OsDisk {
 
     fn info(&self, path: &Path) -> io::Result<FileInfo> {
         let info = fs::metadata(path)?;
-        let age = info.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let modified = TimestampMs(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
+        let since_epoch = info.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let modified = TimestampMs(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX));
         Ok(FileInfo { len: info.len(), modified })
     }
 
@@ -183,8 +183,8 @@ impl DiskFile for OsFile {
     }
 
     fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
-        let age = std::time::Duration::from_millis(time.get().max(0).unsigned_abs());
-        self.file.set_modified(UNIX_EPOCH + age)
+        let since_epoch = std::time::Duration::from_millis(time.get().max(0).unsigned_abs());
+        self.file.set_modified(UNIX_EPOCH + since_epoch)
     }
 
     fn zero(&self, range: Range<u64>) -> io::Result<()> {

@@ -44,7 +44,7 @@ pub struct DirtyLog<T> {
 }
 
 impl<T> DirtyLog<T> {
-    /// Lets the disk begin with the segment's pages, so that the file system can commit many
+    /// Starts the writeback of the segment's pages, so that the file system can commit many
     /// segments together.
     pub fn start_writeback(&self) {
         if let Some(segment) = self.segment.upgrade() {

@@ -286,7 +286,8 @@ impl Contents {
 
     /// Returns the evidence that acknowledged blocks are missing, given the newest intact header.
     fn find_damage(&self, newest: Header) -> Option<String> {
-        // Such a file may have had blocks after the newest one, of which nothing else tells.
+        // Such a file may have had blocks after the newest one, whose loss nothing else would
+        // reveal.
         for file in 0..newest.files {
             if !self.complete_files.contains(&file) {
                 return Some(format!("its file {} is missing or too short", file_name(file)));

@@ -21,7 +21,8 @@ pub(super) fn attach(dir: &LogDir, salt: u64) -> io::Result<()> {
     dir.disk().sync_dir(&dir.path().join(DIR_NAME))
 }
 
-/// Records durably that the segments hold all records, so that no start needs the journal.
+/// Records durably that the segments hold all records, so that recovery no longer needs the
+/// journal.
 pub(super) fn detach(dir: &LogDir) -> io::Result<()> {
     for salt in marked_salts(dir)? {
         dir.disk().remove_file(&marker(dir, salt))?;

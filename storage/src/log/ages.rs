@@ -59,8 +59,8 @@ pub struct UnreadSearch {
 }
 
 impl Log {
-    /// Returns the segments, oldest first, without an active one that is empty. The first visit of
-    /// each segment after a start blocks. The list ends early if a file cannot be opened for lack
+    /// Returns the segments, oldest first, without an active one that is empty. The first access to
+    /// each segment after startup blocks. The list ends early if a file cannot be opened for lack
     /// of descriptors.
     pub fn segment_ages(&self) -> impl Iterator<Item = SegmentAge> + '_ {
         let active = self.active.view(self.offsets.end, self.offsets.end);
@@ -85,7 +85,7 @@ impl Log {
 
     /// Restores the write times that segments had before a recovery. If the clock is behind, the
     /// recovery's writes have set them back.
-    pub(super) fn keep_write_times(&self, times: &BTreeMap<Offset, TimestampMs>) {
+    pub(super) fn restore_write_times(&self, times: &BTreeMap<Offset, TimestampMs>) {
         for view in self.views_from(times.keys().next().copied().unwrap_or(self.offsets.end)) {
             if let Some(time) = times.get(&view.segment.base()) {
                 // Only the file's owner may set the time. This process uses the right one anyway.

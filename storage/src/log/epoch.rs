@@ -313,7 +313,7 @@ mod tests {
 
     #[derive(Clone, Debug)]
     enum Step {
-        Append { epochs_on: i32, records: usize },
+        Append { epoch_increment: i32, records: usize },
         TruncateEnd(prop::sample::Index),
         TruncateStart(prop::sample::Index),
         Reopen,
@@ -322,7 +322,7 @@ mod tests {
     fn step() -> impl Strategy<Value = Step> {
         prop_oneof![
             4 => (0..3i32, 1..4usize)
-                .prop_map(|(epochs_on, records)| Step::Append { epochs_on, records }),
+                .prop_map(|(epoch_increment, records)| Step::Append { epoch_increment, records }),
             1 => any::<prop::sample::Index>().prop_map(Step::TruncateEnd),
             1 => any::<prop::sample::Index>().prop_map(Step::TruncateStart),
             1 => Just(Step::Reopen),
@@ -339,8 +339,8 @@ mod tests {
             let mut epoch = 0;
             for step in steps {
                 match step {
-                    Step::Append { epochs_on, records } => {
-                        epoch += epochs_on;
+                    Step::Append { epoch_increment, records } => {
+                        epoch += epoch_increment;
                         cache.assign(LeaderEpoch(epoch), Offset(model.end()));
                         model.epochs.extend(std::iter::repeat_n(epoch, records));
                     }

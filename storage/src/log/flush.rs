@@ -264,7 +264,7 @@ impl FlushTask {
             }
             needs_dir_sync = true;
         }
-        // Without its id, the log only misses the journal until the next flush.
+        // Without its id, the log merely cannot use the journal until the next flush.
         if let Some(id) = self.done.new_id
             && id.create(&self.disk, &self.dir).is_err()
         {

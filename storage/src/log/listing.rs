@@ -207,7 +207,7 @@ pub(super) fn prepare(
         let base = context.log_start_offset;
         disk.open(&FileKind::Log.path(dir, base), OpenMode::Create)?;
         listing.logs.insert(base, 0);
-        // Without an id, the log only misses the journal until its first flush.
+        // Without an id, the log merely cannot use the journal until its first flush.
         if listing.id.is_none()
             && let Some(id) = new_id
             && id.create(disk, dir).is_ok()

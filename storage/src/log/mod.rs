@@ -97,7 +97,7 @@ pub use kafka_indexes::remove_incomplete_indexes;
 pub use offsets::LogOffsets;
 pub use open::OpenContext;
 pub use open_error::OpenError;
-pub use prefix::{Prefix, SharedSegment};
+pub use prefix::{BoundarySegment, Prefix};
 pub use read::{ReadError, ReadLimits, ReadPlan};
 pub use recover::{Lost, Recovery, TruncatedTail};
 pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};

@@ -94,7 +94,7 @@ impl Log {
             scans_all: false,
         };
         let (log, recovery) = loader.open()?;
-        log.keep_write_times(&future_times);
+        log.restore_write_times(&future_times);
         Ok((log, recovery))
     }
 

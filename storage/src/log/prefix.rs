@@ -14,12 +14,12 @@ pub struct Prefix {
     /// The size of the segments that end at or before the offset.
     pub whole_bytes: u64,
     /// The segment that has records on both sides of the offset.
-    pub shared: Option<SharedSegment>,
+    pub boundary: Option<BoundarySegment>,
 }
 
 /// A segment that has records on both sides of an offset.
 #[derive(Debug)]
-pub struct SharedSegment {
+pub struct BoundarySegment {
     view: View,
     offset: Offset,
 }
@@ -28,13 +28,13 @@ impl Log {
     /// Returns the part of the log before `offset`, including deleted records that are still in its
     /// segments.
     pub fn prefix(&self, offset: Offset) -> Prefix {
-        let mut prefix = Prefix { whole_bytes: 0, shared: None };
+        let mut prefix = Prefix { whole_bytes: 0, boundary: None };
         for view in self.views_from(Offset(-1)).take_while(|view| view.segment.base() < offset) {
             if view.end <= offset {
                 prefix.whole_bytes += view.size;
             } else {
                 let view = View { recent: None, ..view };
-                prefix.shared = Some(SharedSegment { view, offset });
+                prefix.boundary = Some(BoundarySegment { view, offset });
             }
         }
         prefix
@@ -42,13 +42,13 @@ impl Log {
 }
 
 impl Prefix {
-    /// Returns its size within the shared segment. This blocks.
+    /// Returns the number of its bytes in the boundary segment. This blocks.
     pub fn position(&self) -> io::Result<u64> {
-        self.shared.as_ref().map_or(Ok(0), |shared| Ok(shared.live_bytes()?.start))
+        self.boundary.as_ref().map_or(Ok(0), |boundary| Ok(boundary.live_bytes()?.start))
     }
 }
 
-impl SharedSegment {
+impl BoundarySegment {
     /// Returns the offset after its last record.
     pub fn end(&self) -> Offset {
         self.view.end

@@ -121,7 +121,7 @@ impl Loader<'_> {
         let recovery_point = if self.scans_all {
             Offset::ZERO
         } else if self.context.clean_shutdown {
-            // The shutdown was clean, but the last segment turned out to be suspect.
+            // The shutdown was clean, but the last segment turned out to be inconsistent.
             segments.last().map_or(Offset::ZERO, |last| last.segment.base())
         } else {
             self.context.recovery_point

@@ -62,7 +62,7 @@ impl Log {
     }
 
     /// Gives the last batch the epoch of the previous one, if it is alone in its epoch. Returns
-    /// whether it was. This blocks.
+    /// whether it has changed the batch. This blocks.
     pub fn revert_last_epoch(&mut self) -> io::Result<bool> {
         let last = self.offsets.end.plus(-1);
         let view = self.views_from(last).next().expect("a log has a segment");

@@ -39,7 +39,7 @@ pub(super) fn assign(
         }
     }
     plan.balance();
-    for (index, share) in plan.shares.into_iter().enumerate() {
+    for (index, share) in plan.assigned.into_iter().enumerate() {
         let stays = |partition: &TopicPartition| {
             let claimed = |(other, member): (usize, &&Member)| {
                 other != index
@@ -80,16 +80,16 @@ fn owners(members: &[&Member], all: &BTreeSet<TopicPartition>) -> BTreeMap<Topic
 /// The planned partitions of each member, by index.
 struct Plan<'a> {
     members: &'a [&'a Member],
-    shares: Vec<BTreeSet<TopicPartition>>,
+    assigned: Vec<BTreeSet<TopicPartition>>,
 }
 
 impl<'a> Plan<'a> {
     fn new(members: &'a [&'a Member]) -> Self {
-        Self { members, shares: vec![BTreeSet::new(); members.len()] }
+        Self { members, assigned: vec![BTreeSet::new(); members.len()] }
     }
 
     fn add(&mut self, partition: &TopicPartition, to: usize) {
-        self.shares[to].insert(partition.clone());
+        self.assigned[to].insert(partition.clone());
     }
 
     /// Returns the member with the fewest partitions among those that subscribe to the topic. In a
@@ -97,26 +97,26 @@ impl<'a> Plan<'a> {
     fn least_loaded(&self, topic: &TopicName) -> Option<usize> {
         let subscribers =
             (0..self.members.len()).filter(|index| self.members[*index].subscribes_to(topic));
-        subscribers.min_by_key(|index| self.shares[*index].len())
+        subscribers.min_by_key(|index| self.assigned[*index].len())
     }
 
     /// Moves partitions from the most loaded members to the least loaded until no move improves the
     /// balance. Each move lowers the sum of the squared loads, so this terminates.
     fn balance(&mut self) {
         while let Some((from, to, partition)) = self.best_move() {
-            self.shares[from].remove(&partition);
-            self.shares[to].insert(partition);
+            self.assigned[from].remove(&partition);
+            self.assigned[to].insert(partition);
         }
     }
 
     fn best_move(&self) -> Option<(usize, usize, TopicPartition)> {
         let mut by_load: Vec<usize> = (0..self.members.len()).collect();
-        by_load.sort_by_key(|index| std::cmp::Reverse(self.shares[*index].len()));
+        by_load.sort_by_key(|index| std::cmp::Reverse(self.assigned[*index].len()));
         for from in by_load {
             // Start from the end, so that members keep their first partitions.
-            for partition in self.shares[from].iter().rev() {
+            for partition in self.assigned[from].iter().rev() {
                 let to = self.least_loaded(&partition.topic)?;
-                if self.shares[to].len() + 1 < self.shares[from].len() {
+                if self.assigned[to].len() + 1 < self.assigned[from].len() {
                     return Some((from, to, partition.clone()));
                 }
             }

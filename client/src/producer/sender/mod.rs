@@ -216,9 +216,9 @@ impl Sender {
         // Each `await` here returns as soon as the request is queued, so batches are sent in order.
         if options.acks == Acks::None {
             match connection.send_unanswered(&request, version).await {
-                Ok(left) => self.events.push(Box::pin(async move {
-                    let left = left.await;
-                    Event::Response(sent, left.map(|()| ProduceResponse::default()))
+                Ok(flushed) => self.events.push(Box::pin(async move {
+                    let flushed = flushed.await;
+                    Event::Response(sent, flushed.map(|()| ProduceResponse::default()))
                 })),
                 Err(error) => self.handle_response(sent, Err(error)),
             }
@@ -366,16 +366,16 @@ impl Sender {
         }
     }
 
-    /// Refreshes the metadata after a pause, unless a refresh is in progress. `lost` are topics
-    /// with records but no leader, which may be missing from the view.
-    fn refresh(&mut self, pause: Duration, lost: Vec<TopicName>) {
+    /// Refreshes the metadata after a pause, unless a refresh is in progress. `leaderless` are
+    /// topics with records but no leader, which may be missing from the view.
+    fn refresh(&mut self, pause: Duration, leaderless: Vec<TopicName>) {
         if std::mem::replace(&mut self.refreshing, true) {
             return;
         }
         let cluster = self.shared.cluster.clone();
         self.events.push(Box::pin(async move {
             tokio::time::sleep(pause).await;
-            cluster.refresh_known_and(lost).await;
+            cluster.refresh_known_and(leaderless).await;
             Event::Refreshed
         }));
     }

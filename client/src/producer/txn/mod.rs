@@ -166,10 +166,10 @@ impl Shared {
 }
 
 impl State {
-    /// Abandons a batch that was sent. `certain` means that no broker wrote it. Marks the
+    /// Abandons a batch that was sent. `is_unwritten` means that no broker wrote it. Marks the
     /// transaction as failed under the same lock, so that a concurrent commit cannot miss the loss.
-    pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
-        self.batches.queue(&batch.partition).fail_batch(batch, certain);
+    pub(super) fn fail_batch(&mut self, batch: &Batch, is_unwritten: bool, error: &Error) {
+        self.batches.queue(&batch.partition).fail_batch(batch, is_unwritten);
         self.record_failure(error);
     }
 

@@ -35,8 +35,8 @@ pub const PRODUCE_BATCHES_SINCE: i16 = 3;
 /// in memory.
 pub const DECOMPRESSED_LEN_MAX: usize = 64 << 20;
 
-/// The uncompressed size up to which a conversion is ordinary. A broker keeps larger ones from
-/// delaying these.
+/// The uncompressed size up to which a conversion counts as small. A broker does not let larger
+/// conversions delay small ones.
 pub const SMALL_LEN_MAX: usize = 8 << 20;
 
 /// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec

@@ -40,8 +40,8 @@ pub fn fetched_to_batches(fetched: &Bytes, from: Offset) -> Result<Bytes, Reject
     Ok(out.into())
 }
 
-/// A broker truncates a fetch response at the requested size. A negative length counts as whole, so
-/// that it is reported as damage.
+/// Returns whether the first message is complete: a broker truncates a fetch response at the
+/// requested size. A negative length counts as complete, so that it is reported as damage.
 fn begins_with_whole_message(rest: &[u8]) -> bool {
     let length = rest.get(..LOG_OVERHEAD).and_then(<[u8]>::last_chunk).copied();
     let length = length.and_then(|length| usize::try_from(i32::from_be_bytes(length)).ok());

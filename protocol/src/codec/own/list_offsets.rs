@@ -19,7 +19,7 @@ use crate::messages::list_offsets_response::{
 use crate::messages::{ListOffsetsRequest, ListOffsetsResponse, TopicName};
 
 /// The last version that the crate's codec supports.
-const LAYOUT: i16 = 10;
+const LAST_BY_CRATE: i16 = 10;
 
 /// Returns the maximum number of offsets that a version 0 request asks for. It is kept in
 /// `current_leader_epoch`, which version 0 lacks.
@@ -30,7 +30,7 @@ pub fn offsets_max(partition: &ListOffsetsPartition) -> usize {
 impl Wire for ListOffsetsRequest {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         if version > 0 {
-            return read_by_crate(body, version.min(LAYOUT));
+            return read_by_crate(body, version.min(LAST_BY_CRATE));
         }
         read_fields(body, false, |body| {
             Ok(Self::default()
@@ -41,7 +41,7 @@ impl Wire for ListOffsetsRequest {
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
-            return write_by_crate(self, out, version.min(LAYOUT));
+            return write_by_crate(self, out, version.min(LAST_BY_CRATE));
         }
         write_fields(out, false, |out| {
             out.write(&self.replica_id.0);
@@ -73,7 +73,7 @@ fn read_topic(body: &mut Reader) -> Result<ListOffsetsTopic, FieldError> {
 impl Wire for ListOffsetsResponse {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         if version > 0 {
-            return read_by_crate(body, version.min(LAYOUT));
+            return read_by_crate(body, version.min(LAST_BY_CRATE));
         }
         read_fields(body, false, |body| {
             Ok(Self::default().with_topics(body.array(read_topic_response)?))
@@ -82,16 +82,16 @@ impl Wire for ListOffsetsResponse {
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
-            return write_by_crate(self, out, version.min(LAYOUT));
+            return write_by_crate(self, out, version.min(LAST_BY_CRATE));
         }
         write_fields(out, false, |out| {
             out.array(&self.topics, |out, topic| {
                 out.write(&topic.name.0);
-                let of_one = |one: &ListOffsetsPartitionResponse,
-                              next: &ListOffsetsPartitionResponse| {
-                    one.partition_index == next.partition_index
-                };
-                let partitions: Vec<_> = topic.partitions.chunk_by(of_one).collect();
+                let same_partition =
+                    |one: &ListOffsetsPartitionResponse, next: &ListOffsetsPartitionResponse| {
+                        one.partition_index == next.partition_index
+                    };
+                let partitions: Vec<_> = topic.partitions.chunk_by(same_partition).collect();
                 out.array(&partitions, |out, partition| {
                     let first = partition.first().expect("a chunk is never empty");
                     out.write(&first.partition_index);

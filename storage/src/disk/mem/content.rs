@@ -97,7 +97,7 @@ impl Content {
         FileInfo { len: self.len(), modified: self.modified }
     }
 
-    pub(super) fn written_at(&mut self, now: TimestampMs) {
+    pub(super) fn set_modified(&mut self, now: TimestampMs) {
         self.modified = now;
     }
 
@@ -130,7 +130,7 @@ impl Content {
             let start = at % PAGE;
             let (part, rest) = bytes.split_at(bytes.len().min(PAGE - start));
             self.now.page(page)[start..start + part.len()].copy_from_slice(part);
-            self.touched(page);
+            self.mark_dirty(page);
             at += part.len();
             bytes = rest;
         }
@@ -148,7 +148,7 @@ impl Content {
                 PAGE => drop(self.now.0.remove(&page)),
                 _ => self.now.page(page)[from..to].fill(0),
             }
-            self.touched(page);
+            self.mark_dirty(page);
         }
     }
 
@@ -158,7 +158,7 @@ impl Content {
         self.set_lens.push((change, len));
         for pages in [&self.now, &*self.durable].map(|pages| pages.numbers(len, self.len)) {
             for page in pages {
-                self.touched(page);
+                self.mark_dirty(page);
             }
         }
         self.now.truncate(len);
@@ -234,7 +234,7 @@ impl Content {
         }
     }
 
-    fn touched(&mut self, page: usize) {
+    fn mark_dirty(&mut self, page: usize) {
         self.dirty.insert(page);
         self.lost.remove(&page);
     }
@@ -271,8 +271,8 @@ impl Pages {
     fn truncate(&mut self, len: usize) {
         drop(self.0.split_off(&len.div_ceil(PAGE)));
         // A page that already ends in zeros stays shared.
-        let ends = |page: &Arc<Page>| page[len % PAGE..].iter().all(|byte| *byte == 0);
-        if !len.is_multiple_of(PAGE) && !self.0.get(&(len / PAGE)).is_none_or(ends) {
+        let ends_in_zeros = |page: &Arc<Page>| page[len % PAGE..].iter().all(|byte| *byte == 0);
+        if !len.is_multiple_of(PAGE) && !self.0.get(&(len / PAGE)).is_none_or(ends_in_zeros) {
             self.page(len / PAGE)[len % PAGE..].fill(0);
         }
     }

@@ -105,7 +105,7 @@ impl DiskFile for MemFile {
             let size = lock(inode).content.len();
             let volume = lock(inode).volume;
             state.check_space(volume, (at + len as u64).saturating_sub(size))?;
-            lock(inode).content.written_at(state.now);
+            lock(inode).content.set_modified(state.now);
             if state.fails(Fault::Write) {
                 Self::write(inode, parts, at, len / 2);
                 return Err(eio());
@@ -136,7 +136,7 @@ impl DiskFile for MemFile {
 
     fn set_modified(&self, time: TimestampMs) -> io::Result<()> {
         self.with(|_, inode| {
-            lock(inode).content.written_at(time);
+            lock(inode).content.set_modified(time);
             Ok(())
         })
     }
@@ -242,7 +242,7 @@ impl DiskMap for MemMap {
             state.change();
             let size = lock(inode).content.len();
             assert!(end <= size, "a store beyond the end of the file raises SIGBUS");
-            lock(inode).content.written_at(state.now);
+            lock(inode).content.set_modified(state.now);
             MemFile::write(inode, parts, at, (end - at) as usize);
             Ok(())
         });

@@ -202,11 +202,11 @@ impl Tree {
     /// Replaces a directory with a copy of `content`, or removes it. This is durable, together with
     /// all earlier changes in the parent directory.
     pub(super) fn restore(&self, directory: &Path, content: Option<&Copied>) {
-        let Ok((above, name)) = self.parent(directory) else { return };
+        let Ok((parent_dir, name)) = self.parent(directory) else { return };
         let node = content.map(|content| Node::Directory(copy(&lock(content))));
-        let mut above = lock(&above);
-        above.step(self.changes, vec![(name, node)]);
-        above.sync();
+        let mut parent_dir = lock(&parent_dir);
+        parent_dir.step(self.changes, vec![(name, node)]);
+        parent_dir.sync();
     }
 
     /// Returns the total size of all named files below a directory, including allocated space.

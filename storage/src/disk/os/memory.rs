@@ -8,9 +8,9 @@ use std::path::Path;
 
 use rustix::system;
 
-/// Memory is short if less than `1 / FREE_PART` of it is free. The system reserves about 1% for
+/// Memory is short if less than `1 / FREE_DIVISOR` of it is free. The system reserves about 1% for
 /// itself.
-const FREE_PART: u64 = 16;
+const FREE_DIVISOR: u64 = 16;
 
 /// Returns whether data that is read from now on displaces other data in the page cache.
 pub(super) fn is_short() -> bool {
@@ -20,7 +20,7 @@ pub(super) fn is_short() -> bool {
 }
 
 fn is_short_of(free: u64, total: u64) -> bool {
-    free < total / FREE_PART
+    free < total / FREE_DIVISOR
 }
 
 /// Returns the memory usage and limit of the process's control group, including the page cache, or

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use protocol::extension::{PlannedTrim, TrimEffect};
 use protocol::ids::{Offset, PartitionIndex, TopicId};
 use storage::disk::Disk;
-use storage::log::{Footprint, SharedSegment};
+use storage::log::{BoundarySegment, Footprint};
 
 use crate::logs::Partitions;
 use crate::logs::damage::repair::swap_in;
@@ -52,7 +52,7 @@ impl ReclaimReason {
 /// live bytes.
 struct Prediction {
     effect: TrimEffect,
-    shared: Option<(SharedSegment, Range<u64>)>,
+    boundary: Option<(BoundarySegment, Range<u64>)>,
 }
 
 impl Partitions {
@@ -109,8 +109,8 @@ impl Partitions {
         for (log_dir, mut predictions) in by_dir {
             let is_full = !self.dirs[log_dir].space.has_space();
             let free = self.predict_rewrites(log_dir, &mut predictions);
-            for Prediction { mut effect, shared } in predictions {
-                let better = shared.map(|(segment, live)| better_start(&segment, live.end, free));
+            for Prediction { mut effect, boundary } in predictions {
+                let better = boundary.map(|(segment, live)| better_start(&segment, live.end, free));
                 effect.better_start = better.map_or(-1, Offset::get);
                 effect.is_delayed = !is_full && !is_any_full;
                 effects.push(effect);
@@ -125,9 +125,10 @@ impl Partitions {
         let topic = self.registry.topics().by_id(TopicId(topic_id)).cloned()?;
         let hosted = topic.partition(PartitionIndex(partition))?;
         let prefix = hosted.lock_briefly().ok()?.log().prefix(Offset(start));
-        let shared =
-            prefix.shared.and_then(|segment| segment.live_bytes().ok().map(|live| (segment, live)));
-        let kept = shared.as_ref().map_or(0, |(_, live)| live.start);
+        let boundary = prefix
+            .boundary
+            .and_then(|segment| segment.live_bytes().ok().map(|live| (segment, live)));
+        let kept = boundary.as_ref().map_or(0, |(_, live)| live.start);
         let effect = TrimEffect {
             topic_id,
             partition,
@@ -135,7 +136,7 @@ impl Partitions {
             freed_bytes: prefix.whole_bytes as i64,
             ..TrimEffect::default()
         };
-        Some((hosted.log_dir(), Prediction { effect, shared }))
+        Some((hosted.log_dir(), Prediction { effect, boundary }))
     }
 
     /// Adds the rewrites that follow while a disk is full. Returns its free space if it stays full.
@@ -151,8 +152,9 @@ impl Partitions {
             // The old files are removed at the end of each pass.
             let before = free;
             let mut headroom = free;
-            for Prediction { effect, shared } in &mut *predictions {
-                if let Some((_, live)) = shared.take_if(|(_, live)| is_rewritten(live, headroom)) {
+            for Prediction { effect, boundary } in &mut *predictions {
+                if let Some((_, live)) = boundary.take_if(|(_, live)| is_rewritten(live, headroom))
+                {
                     headroom -= live.end - live.start;
                     free += live.start;
                     effect.freed_bytes = effect.deleted_bytes;
@@ -168,7 +170,7 @@ impl Partitions {
 
 /// Returns an offset from which a segment of this size frees space. `free` is the free space of a
 /// full disk.
-fn better_start(segment: &SharedSegment, size: u64, free: Option<u64>) -> Offset {
+fn better_start(segment: &BoundarySegment, size: u64, free: Option<u64>) -> Offset {
     // A third instead of a half, because the free space may shrink until the next trim.
     let position = free.map(|free| size.saturating_sub(free / 3).max(RECLAIMED_MIN));
     position.and_then(|position| segment.offset_from(position).ok()).unwrap_or(segment.end())

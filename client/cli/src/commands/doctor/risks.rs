@@ -48,7 +48,7 @@ pub(super) async fn of_connections(
 
 /// Returns the certificate of the broker at this address, if it uses TLS.
 pub(super) async fn certificate(options: &ClusterOptions, at: &Address) -> Option<Certificate> {
-    let ends = options.platform.connector.certificate_ends(at);
+    let ends = options.platform.connector.certificate_expiry(at);
     let ends = timeout(CONNECT_TIMEOUT, ends).await.ok()??;
     let remaining = ends.saturating_sub(Duration::from_millis(now().get().try_into().ok()?));
     Some(Certificate { owner: format!("broker at {at}"), remaining })
