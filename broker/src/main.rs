@@ -115,7 +115,7 @@ impl ServerCommand {
 
 fn main() -> ExitCode {
     use_small_pages();
-    match kafka_scripts::called() {
+    match kafka_scripts::run_if_invoked() {
         Some(code) => code,
         None => sapwood(),
     }

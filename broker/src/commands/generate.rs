@@ -14,7 +14,7 @@ use regex::{Captures, Regex};
 
 const DASHBOARD: &str = include_str!("../../../packaging/grafana/sapwood.json");
 const ALERTS: &str = include_str!("../../../packaging/prometheus/sapwood.rules.yml");
-const SCRAPES: &str = include_str!("../../../packaging/prometheus/prometheus.yml");
+const SCRAPE_CONFIG: &str = include_str!("../../../packaging/prometheus/prometheus.yml");
 
 /// The scrape target in `prometheus.yml`, which `--target` replaces.
 const TARGET: &str = "127.0.0.1:9644";
@@ -115,7 +115,7 @@ impl PrometheusConfig {
         let targets: Vec<String> = self.targets.iter().map(|target| quoted(target)).collect();
         // The file ends with the targets, so the first line below continues their entry, and the
         // others continue the job.
-        let mut text = SCRAPES.replace(&quoted(TARGET), &targets.join(", "));
+        let mut text = SCRAPE_CONFIG.replace(&quoted(TARGET), &targets.join(", "));
         if let Some(cluster) = &self.cluster {
             text += &format!("        labels: {{cluster: {}}}\n", quoted(cluster));
         }

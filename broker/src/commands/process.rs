@@ -139,7 +139,7 @@ fn parsed<A: Args>(line: &[&str]) -> Option<A> {
 #[cfg(test)]
 impl Process {
     /// Returns a process with this command line.
-    pub(super) fn called(line: &str) -> Self {
+    pub(super) fn with_command_line(line: &str) -> Self {
         Self { words: line.split(' ').map(str::to_owned).collect(), ..Self::default() }
     }
 }
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn brokers_are_distinguished_from_other_commands() {
-        let is_broker = |line| Process::called(line).is_broker();
+        let is_broker = |line| Process::with_command_line(line).is_broker();
         assert!(is_broker("sapwood server start --config a"));
         assert!(is_broker("bin/kafka-server-start.sh a.properties"));
         assert!(is_broker("sapwood --quiet --color=never dev"));
@@ -172,7 +172,7 @@ mod tests {
             let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
             let environment = environment.iter().map(pair).collect();
             let working_dir = working_dir.path().to_owned();
-            let process = Process { environment, working_dir, ..Process::called(line) };
+            let process = Process { environment, working_dir, ..Process::with_command_line(line) };
             let (settings, _) = load(&process.sources()?).into_settings().ok()?;
             Some(settings.broker().cluster.node_id.get())
         };

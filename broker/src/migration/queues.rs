@@ -1,4 +1,4 @@
-//! Checks that a release of Kafka can continue the share groups and streams groups in a node's
+//! Checks that a release of Kafka can load the share groups and streams groups in a node's
 //! replicas.
 
 use std::collections::BTreeSet;

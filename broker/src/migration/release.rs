@@ -74,7 +74,9 @@ impl Release {
         })?;
         let node = StoppedNode::open(config)?;
         // An interrupted release is completed with the snapshot that it has already written.
-        if let Some(name) = dir::pending_release(&AnyDisk::OS, node.home()).map_err(unreadable)? {
+        if let Some(name) =
+            dir::pending_release(&AnyDisk::OS, node.metadata_dir()).map_err(unreadable)?
+        {
             writeln!(out, "An earlier release was interrupted after it had written {name}.")?;
             return self.execute(&node, true, out, || node.finish(&name));
         }
@@ -85,7 +87,7 @@ impl Release {
                     out,
                     "Sapwood has not run on this node, so Kafka's own metadata log applies."
                 )?;
-                let undo = || dir::undo_adoption(&AnyDisk::OS, node.home(), &node.paths);
+                let undo = || dir::undo_adoption(&AnyDisk::OS, node.metadata_dir(), &node.paths);
                 self.execute(&node, true, out, undo)
             }
         }
@@ -110,13 +112,13 @@ impl Release {
             .map_err(|error| Failure::other("convert the metadata", &error))?;
         super::queues::check(&node.paths, &image, target)?;
         super::remote_records::check_release(&node.paths, &image, &self.local_only)?;
-        let position = position(node.home.identity.node_id, log)?;
+        let position = position(node.metadata_dir.identity.node_id, log)?;
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;
         writeln!(
             out,
             "snapshot          {}",
-            node.home().join(METADATA_DIR).join(&name).display()
+            node.metadata_dir().join(METADATA_DIR).join(&name).display()
         )?;
         writeln!(out, "kept              {}", summary(&image))?;
         for setting in &export.omitted {
@@ -137,7 +139,13 @@ impl Release {
         let has_peers = log.members().count() > 1;
         self.execute(node, has_peers, out, || {
             let snapshot = kraft::write_snapshot(&export, position.epoch);
-            dir::begin_release(&AnyDisk::OS, node.home(), &name, position.offset, &snapshot)?;
+            dir::begin_release(
+                &AnyDisk::OS,
+                node.metadata_dir(),
+                &name,
+                position.offset,
+                &snapshot,
+            )?;
             node.finish(&name)
         })
     }
@@ -161,7 +169,7 @@ impl Release {
         writeln!(
             out,
             "The data of node {} now belongs to Apache Kafka.",
-            node.home.identity.node_id
+            node.metadata_dir.identity.node_id
         )?;
         if may_have_peers {
             writeln!(out, "{START_ORDER}")?;
@@ -173,7 +181,7 @@ impl Release {
 /// The locked dirs of a node.
 struct StoppedNode {
     /// The metadata dir.
-    home: KafkaDir,
+    metadata_dir: KafkaDir,
     log_dirs: Vec<KafkaDir>,
     /// The paths of all dirs, each once.
     paths: Vec<PathBuf>,
@@ -184,13 +192,13 @@ struct StoppedNode {
 impl StoppedNode {
     /// Locks all dirs of the node. Fails if Kafka would miss any of their records.
     fn open(config: &BrokerConfig) -> Result<Self, Failure> {
-        let home = &config.cluster.metadata_log_dir;
+        let metadata_dir = &config.cluster.metadata_log_dir;
         let found = metadata_dir::path(&AnyDisk::OS, config);
-        if *home != found {
-            let home = home.display();
+        if *metadata_dir != found {
+            let metadata_dir = metadata_dir.display();
             let found = found.display();
             return Err(Failure::failed(format!(
-                "the metadata log is in {found}, but Kafka would look in {home}"
+                "the metadata log is in {found}, but Kafka would look in {metadata_dir}"
             ))
             .advise(format!("set metadata.log.dir={found}")));
         }
@@ -198,11 +206,11 @@ impl StoppedNode {
         for path in &config.cluster.log_dirs {
             log_dirs.push(read_dir(path, config)?);
         }
-        let home = read_dir(home, config)?;
+        let metadata_dir = read_dir(metadata_dir, config)?;
 
         // The metadata dir may be a log dir under another name, and can be locked only once.
         let mut paths = BTreeSet::new();
-        for dir in log_dirs.iter().chain([&home]) {
+        for dir in log_dirs.iter().chain([&metadata_dir]) {
             paths.insert(dir.path.canonicalize().map_err(unreadable)?);
         }
         let mut locks = Vec::new();
@@ -221,14 +229,14 @@ impl StoppedNode {
             ))
             .advise("start the node, and stop it cleanly"));
         }
-        let all = log_dirs.iter().chain([&home]);
+        let all = log_dirs.iter().chain([&metadata_dir]);
         if let Some(path) = dir::missing_sibling(&AnyDisk::OS, all).map_err(unreadable)? {
             return Err(Failure::failed(format!(
                 "the log dir that was last at {path} is not in log.dirs, and Kafka would start its partitions empty"
             ))
             .advise("add it to log.dirs. If it is permanently lost, start the node once with log.dirs.lost"));
         }
-        Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), locks })
+        Ok(Self { metadata_dir, log_dirs, paths: paths.into_iter().collect(), locks })
     }
 
     /// Asserts the conditions from [`Self::open`] that every change to the files relies on.
@@ -240,34 +248,41 @@ impl StoppedNode {
         );
     }
 
-    fn home(&self) -> &Path {
-        &self.home.path
+    fn metadata_dir(&self) -> &Path {
+        &self.metadata_dir.path
     }
 
     /// Returns Sapwood's metadata log, or `None` if the node was adopted and has not joined a
     /// cluster since.
     fn log(&self) -> Result<Option<StoppedLog>, Failure> {
-        let home = self.home();
-        if raft::has_log(&AnyDisk::OS, home) {
-            return match StoppedLog::open(AnyDisk::OS, home) {
+        let metadata_dir = self.metadata_dir();
+        if raft::has_log(&AnyDisk::OS, metadata_dir) {
+            return match StoppedLog::open(AnyDisk::OS, metadata_dir) {
                 Ok(log) => Ok(Some(log)),
                 // The node has created its log, but still has the metadata of its adoption.
-                Err(_) if Adopted::read(&AnyDisk::OS, home).map_err(unreadable)?.is_some() => {
+                Err(_)
+                    if Adopted::read(&AnyDisk::OS, metadata_dir).map_err(unreadable)?.is_some() =>
+                {
                     Ok(None)
                 }
                 Err(error) => Err(Failure::other("read the metadata log", &error)),
             };
         }
-        match AdoptionStage::of(&AnyDisk::OS, &self.log_dirs, &self.home).map_err(unreadable)? {
+        match AdoptionStage::of(&AnyDisk::OS, &self.log_dirs, &self.metadata_dir)
+            .map_err(unreadable)?
+        {
             AdoptionStage::Begun => Ok(None),
-            AdoptionStage::NotBegun | AdoptionStage::Ambiguous => {
-                Err(Failure::failed(format!("{} already belongs to Apache Kafka", home.display())))
-            }
-            AdoptionStage::Finished | AdoptionStage::NoLog => {
-                Err(Failure::failed(format!("{} has no metadata log", home.display())).advise(
-                    "start the node, so that it copies the log from the others, and stop it again",
-                ))
-            }
+            AdoptionStage::NotBegun | AdoptionStage::Ambiguous => Err(Failure::failed(format!(
+                "{} already belongs to Apache Kafka",
+                metadata_dir.display()
+            ))),
+            AdoptionStage::Finished | AdoptionStage::NoLog => Err(Failure::failed(format!(
+                "{} has no metadata log",
+                metadata_dir.display()
+            ))
+            .advise(
+                "start the node, so that it copies the log from the others, and stop it again",
+            )),
         }
     }
 
@@ -297,7 +312,7 @@ impl StoppedNode {
     }
 
     fn finish(&self, snapshot: &str) -> io::Result<()> {
-        dir::finish_release(&AnyDisk::OS, self.home(), &self.paths, snapshot)
+        dir::finish_release(&AnyDisk::OS, self.metadata_dir(), &self.paths, snapshot)
     }
 }
 

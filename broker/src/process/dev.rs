@@ -12,7 +12,7 @@ use cli::terminal::print_note;
 
 use super::logging::LogFormat;
 
-/// The start of the setting for the schema registry's port.
+/// The prefix of the setting for the schema registry's port.
 pub(super) const REGISTRY_LISTENER: &str = "schema.registry.listener=";
 
 /// The address at which clients expect a schema registry.

@@ -115,7 +115,7 @@ pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result
     stop_all(&mut members).await;
     match failure {
         Some(Error::Invalid(why)) => Err(io::Error::other(why)),
-        // The real start meets the cause of any other failure too, and the demo then writes what is
+        // Any other failure also occurs in the real start, and the demo then writes what is
         // missing.
         _ => Ok(()),
     }

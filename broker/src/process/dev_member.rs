@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::dev::{DevOptions, REGISTRY_ADDRESS, REGISTRY_LISTENER};
 use super::logging::{VARIABLE, usual_levels};
 
-/// The start of the setting for the console's port.
+/// The prefix of the setting for the console's port.
 const HTTP_LISTENER: &str = "http.listener=";
 
 /// The offset from a broker's usual client port to its controller port.

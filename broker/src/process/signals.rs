@@ -18,7 +18,7 @@ const STOPPING: &[(&str, Number)] = &[
 
 /// The signals that are only logged. Operators send SIGQUIT to Kafka for a thread dump, and log
 /// rotation often sends SIGUSR1. With SIGXFSZ, the write that has exceeded the limit fails too.
-const HARMLESS: &[(&str, Number)] = &[
+const IGNORED: &[(&str, Number)] = &[
     ("SIGQUIT", Number::QUIT),
     ("SIGUSR1", Number::USR1),
     ("SIGUSR2", Number::USR2),
@@ -29,14 +29,14 @@ const HARMLESS: &[(&str, Number)] = &[
 /// A listener for the signals that ask the process to stop.
 pub(super) struct StopSignals {
     stopping: Listeners,
-    harmless: Listeners,
+    ignored: Listeners,
 }
 
 impl StopSignals {
     pub(super) fn listen() -> io::Result<Self> {
         let stopping =
             STOPPING.iter().filter(|(_, number)| *number != Number::HUP || !may_ignore_hangup());
-        Ok(Self { stopping: Listeners::new(stopping)?, harmless: Listeners::new(HARMLESS.iter())? })
+        Ok(Self { stopping: Listeners::new(stopping)?, ignored: Listeners::new(IGNORED.iter())? })
     }
 
     /// Waits for a signal that asks the process to stop, and returns its name.
@@ -44,7 +44,7 @@ impl StopSignals {
         loop {
             tokio::select! {
                 name = self.stopping.next() => return name,
-                signal = self.harmless.next() => tracing::warn!(signal, "ignoring a signal; SIGTERM stops the broker"),
+                signal = self.ignored.next() => tracing::warn!(signal, "ignoring a signal; SIGTERM stops the broker"),
             }
         }
     }

@@ -204,7 +204,7 @@ fn runtime() -> io::Result<tokio::runtime::Runtime> {
 /// but Kafka configures it in JAAS.
 #[cfg(feature = "gssapi")]
 #[expect(unsafe_code, reason = "changes the environment")]
-fn name_keytab(settings: &Settings) {
+fn export_keytab_path(settings: &Settings) {
     let listeners = &settings.broker().cluster.listeners;
     let logins = listeners.iter().filter_map(|listener| listener.logins.as_ref());
     if let Some(keytab) = logins.filter_map(|logins| logins.kerberos.keytab.as_ref()).next() {
@@ -226,8 +226,8 @@ fn serve(
         Err(code) => return code,
     };
     #[cfg(feature = "gssapi")]
-    name_keytab(&settings);
-    run_to_end(run_until_asked(settings, prepare, announce))
+    export_keytab_path(&settings);
+    run_to_end(run_until_signal(settings, prepare, announce))
 }
 
 /// Runs the main task of the process on a new runtime, and reports its error.
@@ -247,7 +247,7 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
     }
 }
 
-async fn run_until_asked(
+async fn run_until_signal(
     settings: Settings,
     prepare: impl Future<Output = io::Result<()>>,
     announce: impl FnOnce(&Running) -> Option<Demo>,

@@ -49,8 +49,8 @@ async fn notify_every(pause: Duration) {
     }
 }
 
-fn notify(facts: &[NotifyState<'_>]) {
-    if let Err(error) = sd_notify::notify(facts) {
+fn notify(states: &[NotifyState<'_>]) {
+    if let Err(error) = sd_notify::notify(states) {
         debug!(%error, "cannot notify the supervisor");
     }
 }

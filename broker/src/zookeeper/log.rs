@@ -1,4 +1,4 @@
-//! The tasks that work on the log: they apply it, protect it, end silent sessions, and truncate it
+//! The tasks that work on the log: they apply it, protect it, expire sessions, and truncate it
 //! after snapshots.
 //!
 //! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only
@@ -76,7 +76,7 @@ async fn follow_topic(service: &Service, topic: TopicId) -> Result<(), Error> {
 
 /// Returns the store on which the remaining records of the log can be replayed.
 async fn load(service: &Service, consumer: &mut Consumer) -> Result<Store, Error> {
-    let (start, end) = Box::pin(extent(service)).await?;
+    let (start, end) = Box::pin(log_bounds(service)).await?;
     if start == Offset::ZERO {
         return Ok(Store::default());
     }
@@ -96,12 +96,14 @@ async fn load(service: &Service, consumer: &mut Consumer) -> Result<Store, Error
 }
 
 /// Returns the start and the end of the log. Waits while the log has no leader.
-async fn extent(service: &Service) -> Result<(Offset, Offset), Error> {
+async fn log_bounds(service: &Service) -> Result<(Offset, Offset), Error> {
     let partitions = vec![service.log.clone()];
     loop {
-        let extents = service.admin.offset_bounds(&partitions).await?;
-        if let Some(extent) = extents.get(&service.log).and_then(|one| one.start.zip(one.end)) {
-            return Ok(extent);
+        let all_bounds = service.admin.offset_bounds(&partitions).await?;
+        if let Some(log_bounds) =
+            all_bounds.get(&service.log).and_then(|one| one.start.zip(one.end))
+        {
+            return Ok(log_bounds);
         }
         sleep(TICK).await;
     }
@@ -138,7 +140,7 @@ pub(super) async fn protect(service: &Service) {
     }
 }
 
-/// Ends the sessions whose clients are silent, whichever broker they were connected to.
+/// Ends the sessions that have timed out, whichever broker they were connected to.
 pub(super) async fn expire_sessions(service: &Service) {
     let mut expiry = Expiry::default();
     loop {

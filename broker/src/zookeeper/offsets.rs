@@ -28,10 +28,10 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         ["consumers"] => {
             let groups = peer.admin.list_groups().await.map_err(failure)?;
             // Old consumers cannot join share groups or streams groups.
-            let is_old =
+            let is_joinable =
                 |group: &client::admin::ListedGroup| !group.is_share() && !group.is_streams();
             // Kafka allows a slash in a group id, but a path cannot name such a group.
-            let groups = groups.into_iter().filter(is_old).map(|listed| listed.group);
+            let groups = groups.into_iter().filter(is_joinable).map(|listed| listed.group);
             return Ok(Some(View::parent(groups.filter(|id| !id.is_empty() && !id.contains('/')))));
         }
         ["consumers", group] | ["consumers", group, "offsets", ..] => (group, &names[2..]),
@@ -57,10 +57,10 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         _ => {
             let Ok((_, of)) = partition(names) else { return Ok(None) };
             let time = times.get(&of).map_or(0, |time| time.get());
-            let history = Stat { ctime: time, mtime: time, ..Stat::default() };
+            let base_stat = Stat { ctime: time, mtime: time, ..Stat::default() };
             return Ok(offsets
                 .get(&of)
-                .map(|offset| View { history, ..View::leaf(&offset.get()) }));
+                .map(|offset| View { base_stat, ..View::leaf(&offset.get()) }));
         }
     };
     Ok(Some(view).filter(|view| !view.children.is_empty()))

@@ -153,8 +153,8 @@ fn size(bytes: usize) -> u32 {
 fn jitter(max_ms: i64, id: &TopicPartition) -> i64 {
     let mut hasher = DefaultHasher::new();
     id.hash(&mut hasher);
-    let share = i64::try_from(hasher.finish() >> 1).expect("63 bits");
-    if max_ms > 0 { share % max_ms } else { 0 }
+    let hash = i64::try_from(hasher.finish() >> 1).expect("63 bits");
+    if max_ms > 0 { hash % max_ms } else { 0 }
 }
 
 fn timestamp_type(topic: &TopicConfig) -> TimestampType {
@@ -281,15 +281,21 @@ mod tests {
         for compact in [false, true] {
             topic.cleanup_policy.compact = compact;
             topic.max_compaction_lag_ms = 700;
-            let most = if compact { 700 } else { 1000 };
+            let jitter_max_ms = if compact { 700 } else { 1000 };
             let jitters = (0..100).map(|partition| {
                 let name = TopicName::new("t").expect("a legal name");
                 let id = TopicPartition { topic: name, partition: PartitionIndex(partition) };
                 log_config(&topic, &id, &Image::default()).roll_jitter_ms
             });
             let jitters: Vec<_> = jitters.collect();
-            assert!(jitters.iter().all(|jitter| (0..most).contains(jitter)), "{jitters:?}");
-            assert!(jitters.iter().any(|jitter| *jitter > most / 2), "they differ: {jitters:?}");
+            assert!(
+                jitters.iter().all(|jitter| (0..jitter_max_ms).contains(jitter)),
+                "{jitters:?}"
+            );
+            assert!(
+                jitters.iter().any(|jitter| *jitter > jitter_max_ms / 2),
+                "they differ: {jitters:?}"
+            );
         }
     }
 }

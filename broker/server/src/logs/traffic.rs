@@ -34,7 +34,7 @@ struct Window {
     /// traffic is missing.
     is_new: bool,
     /// True if the last expiry has found no traffic since the start.
-    is_quiet: bool,
+    is_idle: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,15 +48,15 @@ impl TrafficMeter {
     /// Starts over, because this broker has become the leader.
     pub(crate) fn restart(&self, now: Instant, is_new: bool) {
         let start = self.read(now);
-        *self.window.lock() = Window { start, next: start, is_new, is_quiet: false };
+        *self.window.lock() = Window { start, next: start, is_new, is_idle: false };
     }
 
     /// Forgets old traffic. Returns the time until the next call, or `None` if only new traffic
     /// needs one.
     pub(crate) fn expire(&self, now: Instant) -> Option<Duration> {
         let mut window = self.window.lock();
-        if window.is_quiet {
-            // A long silence must not dilute the traffic that has ended it.
+        if window.is_idle {
+            // A long idle period must not lower the rate of the traffic that follows it.
             window.start.at = window.start.at.max(Instant(now.0.saturating_sub(PERIOD)));
             window.next = window.start;
         }
@@ -66,9 +66,8 @@ impl TrafficMeter {
             window.next = current;
         }
         let start = window.start;
-        window.is_quiet =
-            (start.bytes_in, start.bytes_out) == (current.bytes_in, current.bytes_out);
-        (!window.is_quiet).then(|| window.next.at.after(PERIOD).since(now))
+        window.is_idle = (start.bytes_in, start.bytes_out) == (current.bytes_in, current.bytes_out);
+        (!window.is_idle).then(|| window.next.at.after(PERIOD).since(now))
     }
 
     /// Returns the average rates, unless it is too early to tell.

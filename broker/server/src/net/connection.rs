@@ -127,7 +127,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         requests: Box<dyn RequestHandler + Send>,
         limits: Limits,
         permit: ConnectionPermit,
-        logins: MemoryPool,
+        login_pool: MemoryPool,
         metrics: Arc<ListenerMetrics>,
         shutdown: watch::Receiver<bool>,
     ) -> Self {
@@ -142,7 +142,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             limits,
             frames,
             permit,
-            memory: ConnectionMemory::new(logins, allowance),
+            memory: ConnectionMemory::new(login_pool, allowance),
             buffer_bytes: 0,
             partial_request: None,
             is_paused: false,
@@ -281,7 +281,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         has_headroom
     }
 
-    /// Reserves the memory of a request, and returns the source of its response's size. Returns
+    /// Reserves the memory of a request, and returns what its response's size grows with. Returns
     /// `None` if it must wait; then `cx` is woken later.
     fn poll_start(
         &mut self,

@@ -38,7 +38,8 @@ pub(crate) struct NodeAdmission {
     authorizer: Option<Authorizer>,
     rules: Authorization,
     /// The controller listeners that do not authenticate their peers. One on a loopback address is
-    /// only listed if the configuration trusts anonymous nodes, since it needs no consent to start.
+    /// only listed if the configuration trusts anonymous nodes, since the node starts with it even
+    /// without that setting.
     open: Vec<ListenerName>,
     /// Throttles logins until the node has joined a cluster.
     logins: LoginThrottle,
@@ -205,11 +206,11 @@ mod tests {
         );
         let stream = Stream::new(served.client);
         let address = Address::new("controller", 9093);
-        let line = Connection::raw(stream, address, ConnectionOptions::default());
-        let response = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("a response");
+        let connection = Connection::raw(stream, address, ConnectionOptions::default());
+        let response = connection.exchange(RAFT_API, 0, vec![0xff]).await.expect("a response");
         let why = String::from_utf8_lossy(&response);
         assert!(why.contains("a controller message has version 255"), "{why}");
-        let outcome = line.exchange(3, 8, Vec::new()).await;
+        let outcome = connection.exchange(3, 8, Vec::new()).await;
         assert!(outcome.is_err(), "{outcome:?}");
         let closed = served.closed.await.expect("it does not panic").to_string();
         assert!(closed.contains("not part of a cluster yet"), "{closed}");

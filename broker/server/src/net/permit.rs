@@ -101,7 +101,8 @@ impl ConnectionCounts {
     }
 
     /// Admits a connection that takes this many slots, or returns the limit that it would exceed.
-    /// The inter-broker listener has an eighth more, which the clients of others cannot take.
+    /// The inter-broker listener has an eighth more, which the clients of other listeners cannot
+    /// take.
     pub(super) fn enter(
         self: &Arc<Self>,
         ip: IpAddr,

@@ -211,8 +211,8 @@ mod tests {
             Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("valid").name("CN=a/b").as_deref(),
             Some("bx")
         );
-        for wrong in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a", "DEFAULT DEFAULT"] {
-            assert!(Rules::parse(wrong).is_err(), "{wrong}");
+        for invalid in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a", "DEFAULT DEFAULT"] {
+            assert!(Rules::parse(invalid).is_err(), "{invalid}");
         }
     }
 

@@ -26,7 +26,7 @@ pub(crate) trait RequestHandler {
         None
     }
 
-    /// Returns the source of the size of the response to a request.
+    /// Returns what the size of the response to a request grows with.
     fn growth(&self, request: &Bytes) -> Growth {
         if self.is_authenticated() { Growth::of_frame(request) } else { Growth::Bounded }
     }

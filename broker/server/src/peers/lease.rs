@@ -237,8 +237,8 @@ impl LeaseTracker {
 
     fn redirects_readers(&self) -> bool {
         let Some(mut elapsed) = self.expired_for() else { return false };
-        // A follower leaves when it has a new leader. Readers must then be sent away for a whole
-        // period.
+        // A follower stops fetching when it has a new leader. Readers must then be redirected for a
+        // whole period.
         let now = self.clock.instant();
         for (_, fetched_at) in self.contacts.load().fetches() {
             if self.is_silent_since(fetched_at) {

@@ -20,7 +20,7 @@ const OVERHEAD: usize = 128;
 /// A record to write: its offset, the number of its deliveries, and the reason.
 pub(super) type DeadLetterRecord = (i64, i16, Cause);
 
-/// The first of some dead letters, ready to be sent.
+/// A batch with the first pending dead letters, ready to be sent.
 #[derive(Debug)]
 pub(super) struct DeadLetterBatch {
     pub(super) bytes: Bytes,
@@ -108,16 +108,16 @@ impl DeadLetterBatch {
         let mut dead_letters = dead_letters.peekable();
         let first = dead_letters.peek().ok_or(BuildError::Failed)?;
         let may_drop = size_limits.drops && matches!(first.1, Some(Ok(_)));
-        let emptied = (first.0, Some(Err(Missing::TooLarge)));
-        match Self::build_whole(share, dead_letters, size_limits, now) {
+        let without_content = (first.0, Some(Err(Missing::TooLarge)));
+        match Self::build_batch(share, dead_letters, size_limits, now) {
             Err(BuildError::TooLarge(_)) if may_drop => {
-                Self::build_whole(share, [emptied].into_iter(), size_limits, now)
+                Self::build_batch(share, [without_content].into_iter(), size_limits, now)
             }
             built => built,
         }
     }
 
-    fn build_whole(
+    fn build_batch(
         share: &SharePartition,
         dead_letters: impl Iterator<Item = (DeadLetterRecord, Option<Content>)>,
         size_limits: &SizeLimits,
@@ -129,19 +129,20 @@ impl DeadLetterBatch {
         for (dead_letter, content) in dead_letters {
             let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);
-            let (key, value, mut all) = content.and_then(Result::ok).map(parts).unwrap_or_default();
-            all.extend(kip_1191_headers(share, dead_letter));
+            let (key, value, mut all_headers) =
+                content.and_then(Result::ok).map(parts).unwrap_or_default();
+            all_headers.extend(kip_1191_headers(share, dead_letter));
             if key.is_none() && value.is_none() {
-                all.extend(identity(share));
+                all_headers.extend(identity(share));
             }
             if let Some(why) = why {
-                all.push(header("content.missing", why.reason()));
+                all_headers.push(header("content.missing", why.reason()));
             }
-            let size = OVERHEAD + len(&key) + len(&value) + size_of(&all);
+            let size = OVERHEAD + len(&key) + len(&value) + size_of(&all_headers);
             if count > 0 && batch.size_in_bytes() + size > size_limits.shared_bytes_max() {
                 break;
             }
-            batch.append(now, key.as_deref(), value.as_deref(), &all);
+            batch.append(now, key.as_deref(), value.as_deref(), &all_headers);
             if let Some(why) = why {
                 missing.push((dead_letter.0, why));
             }

@@ -1,4 +1,4 @@
-//! Writes the records that a share group gives up to its dead letter topic (KIP-1191).
+//! Writes the records that a share group has given up on to its dead letter topic (KIP-1191).
 //!
 //! A record is stored as *archiving* before it is written, and as archived once the topic has
 //! acknowledged it. After a crash, the topic may therefore have it twice. Until then it counts as
@@ -54,7 +54,7 @@ const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 
 /// The result of a write that has not failed.
 enum Progress {
-    /// This number of the first dead letters is finished.
+    /// This many dead letters, from the first one on, are finished.
     Done(usize),
     /// The first dead letter does not fit within these limits.
     TooLarge(Excess, SizeLimits),
@@ -100,8 +100,8 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
             Err(why) => {
                 share.metrics.dead_letter_failures.increment();
                 let gives_up = failures + 1 >= FAILURES_MAX && drops(queues, share);
-                let sentence = format!("Dead letters cannot be written: {why}.");
-                if share.with(|state| state.dead_letter_failure.replace(sentence)).is_none()
+                let description = format!("Dead letters cannot be written: {why}.");
+                if share.with(|state| state.dead_letter_failure.replace(description)).is_none()
                     || gives_up
                 {
                     let then = if gives_up { "dropping them" } else { "retrying" };
@@ -187,9 +187,9 @@ async fn write(
     produce(queues, &name, share.key.partition, bytes).await?;
     share.metrics.dead_letters.add(count as u64);
     share.metrics.dead_letters_without_content.add(missing.len() as u64);
-    for alike in missing.chunk_by(|one, next| one.1 == next.1) {
-        let (first, why) = alike[0];
-        warn!(group = %share.key.group, partition = %share.hosted.id, first, records = alike.len(), why = why.reason(), "dead letters were written without their content");
+    for same_reason in missing.chunk_by(|one, next| one.1 == next.1) {
+        let (first, why) = same_reason[0];
+        warn!(group = %share.key.group, partition = %share.hosted.id, first, records = same_reason.len(), why = why.reason(), "dead letters were written without their content");
     }
     Ok(Progress::Done(count))
 }

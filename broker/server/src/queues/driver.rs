@@ -103,7 +103,7 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
             })
         });
         // The box keeps the state of a call out of the tasks of idle share-partitions.
-        match Box::pin(loading::decide(queues, share, &request)).await {
+        match Box::pin(loading::call_coordinator(queues, share, &request)).await {
             Ok(Reply::Done) if version.is_some() => {}
             Ok(Reply::State(stored))
                 if (stored.state_epoch, stored.leader_epoch) == (state_epoch, leader_epoch) => {}

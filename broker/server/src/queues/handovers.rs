@@ -32,7 +32,7 @@ pub(super) enum Pause {
 }
 
 impl Pause {
-    /// Returns the sentence for an operator.
+    /// Describes the pause for an operator.
     pub(super) fn blocker(self) -> String {
         let cause = match self {
             Self::Moving => "The partition moves to another leader",

@@ -4,8 +4,8 @@
 //! Some clients fetch from one leader at a time, and wait at each one that has nothing. So a
 //! share-partition's [`BacklogWatcher`] registers its group while records could be delivered and no
 //! fetch comes for them. One task [sends](send) the registered groups to the other brokers
-//! repeatedly, because a job may outlast a hint. There, the group's fetches [stop
-//! waiting](Hints::await_hint).
+//! repeatedly, because the processing of a record may outlast a hint. There, the group's fetches
+//! [stop waiting](Hints::await_hint).
 //!
 //! A hint that is lost or wrong costs only time or empty fetches.
 
@@ -58,8 +58,8 @@ struct Received {
     next_number: u64,
 }
 
-/// Names a group in every release. The hash is cryptographic, so that a tenant cannot choose a name
-/// that disturbs another's group.
+/// Identifies a group, with the same value in every version of Sapwood. The hash is cryptographic,
+/// so that a tenant cannot choose a name that disturbs another's group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct GroupHash(i64);
 

@@ -53,7 +53,7 @@ pub(super) async fn load(queues: &Arc<Queues>, share: &SharePartition) -> i32 {
 }
 
 /// Sends a request to the coordinator, and records why it has to wait.
-pub(super) async fn decide(
+pub(super) async fn call_coordinator(
     queues: &Queues,
     share: &SharePartition,
     request: &Request,
@@ -68,7 +68,7 @@ pub(super) async fn decide(
 async fn try_load(queues: &Arc<Queues>, share: &SharePartition) -> Result<i32, ErrorCode> {
     let read =
         Request::Read { leader_epoch: share.epoch.get(), epoch_starts: epoch_starts(share)? };
-    let Reply::State(stored) = decide(queues, share, &read).await? else {
+    let Reply::State(stored) = call_coordinator(queues, share, &read).await? else {
         return Err(ErrorCode::UnknownServerError);
     };
     let start = if stored.start < 0 { first_offset(queues, share).await? } else { stored.start };
@@ -86,7 +86,7 @@ async fn try_load(queues: &Arc<Queues>, share: &SharePartition) -> Result<i32, E
     Ok(stored.state_epoch)
 }
 
-/// Returns the leader epochs of the log, up to that of this term.
+/// Returns the leader epochs of the log, up to the one in which the share-partition was created.
 fn epoch_starts(share: &SharePartition) -> Result<Vec<EpochStart>, ErrorCode> {
     let partition = share.hosted.lock_briefly()?;
     let earlier = partition
@@ -200,7 +200,7 @@ async fn restore_lost_state(queues: &Queues, share: &SharePartition) -> Option<(
     assigned
         .find(|it| it.topic_id == key.topic.0 && it.partitions.contains(&key.partition.get()))?;
     let start = share.check_leader().ok()?.start.get();
-    decide(
+    call_coordinator(
         queues,
         share,
         &Request::Initialize { state_epoch: group.group_epoch, start, keeps_existing: true },

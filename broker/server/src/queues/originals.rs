@@ -13,8 +13,8 @@ use super::partition::SharePartition;
 use crate::logs::reads::{self, DECOMPRESSED_BYTES_MAX};
 use crate::scheduling::Reservation;
 
-/// The number of bytes that one write reads, and the decompressed size after which it opens no
-/// further batch.
+/// The number of bytes that one write reads, and the decompressed size after which it decompresses
+/// no further batch.
 const READ_BYTES_MAX: usize = 1 << 20;
 /// The number of headers above which a record is not copied. A header of two bytes takes 64 bytes
 /// once it is decoded.
@@ -137,11 +137,11 @@ impl Originals {
     /// Returns a function from an offset to its content, which decompresses the batches one by one.
     /// The offsets must ascend.
     pub(super) fn into_contents(self) -> impl FnMut(i64) -> Content {
-        let opened = self
+        let decompressed = self
             .batches
             .into_iter()
             .filter_map(|batch| batch.records_within(DECOMPRESSED_BYTES_MAX).ok());
-        let mut records = opened
+        let mut records = decompressed
             .flat_map(|records| records.with_headers_max(HEADERS_MAX + 1).map_while(Result::ok))
             .peekable();
         move |offset| {

@@ -71,7 +71,7 @@ impl Oversized {
     /// Names the largest dead letter, so that one change of the limit is enough.
     fn update_description(&self, share: &SharePartition) {
         let largest = self.by_offset.iter().max_by_key(|(_, (bytes, _))| *bytes);
-        let sentence = largest.map(|(offset, (bytes, (setting, limit)))| {
+        let description = largest.map(|(offset, (bytes, (setting, limit)))| {
             let others = match self.by_offset.len() {
                 1 => String::new(),
                 count => format!(" It is the largest of {count} such records."),
@@ -80,6 +80,6 @@ impl Oversized {
                 "The dead letter of offset {offset} has {bytes} bytes, but its topic has {setting}={limit}.{others} Raise that limit, or set errors.deadletterqueue.on.failure=drop to write the dead letter without its content."
             )
         });
-        share.with(|state| state.oversized_dead_letters = sentence);
+        share.with(|state| state.oversized_dead_letters = description);
     }
 }

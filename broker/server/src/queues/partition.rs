@@ -79,7 +79,7 @@ pub(crate) struct State {
     pub(crate) state_failure: Option<String>,
     pub(crate) dead_letter_failure: Option<String>,
     pub(super) oversized_dead_letters: Option<String>,
-    /// The offset at which a new group has begun, and a sentence about the records before it. It is
+    /// The offset at which a new group has begun, and a notice about the records before it. It is
     /// shown until the group advances.
     pub(super) skipped: Option<(i64, String)>,
     /// The number of fetches that want records, including those that have not joined the queue yet.

@@ -103,7 +103,7 @@ impl Fetcher {
                 self.source.urgent_change().await;
                 continue;
             }
-            if !self.does_disk_work() {
+            if !self.is_disk_usable() {
                 // The leader is not at fault, so it must not be reported as stalled.
                 self.source.end_wait();
                 sleep(RECHECK_INTERVAL).await;
@@ -149,7 +149,7 @@ impl Fetcher {
 
     /// A follower whose disk does not work must not fetch, because it would rejoin the ISR of an
     /// idle partition.
-    fn does_disk_work(&self) -> bool {
+    fn is_disk_usable(&self) -> bool {
         self.replication.partitions.dirs[self.source.log_dir].condition() != Condition::Failed
     }
 
@@ -172,7 +172,7 @@ impl Fetcher {
         self.backoff = BACKOFF_MIN;
         self.replication.node.peers.recently_failed.clear(self.source.leader);
         session.enqueue(&self.replication, &self.source, FetchKind::Long).await?;
-        while !self.source.is_empty() && !session.needs_replacement() && self.does_disk_work() {
+        while !self.source.is_empty() && !session.needs_replacement() && self.is_disk_usable() {
             let resume_at = session.next_resumes_at();
             self.source.begin_wait();
             tokio::select! {

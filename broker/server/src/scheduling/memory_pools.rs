@@ -48,8 +48,8 @@ const QUERIES_MAX: usize = 8;
 /// connections poll again, within a second.
 const WAITERS_EXAMINED: usize = 256;
 
-/// A waiter for the overcommit lets one later waiter pass for each time that it needs this many
-/// bytes.
+/// A waiter for the overcommit lets one later waiter pass for each multiple of this size that it
+/// needs.
 const BYTES_PER_POSITION: usize = 1 << 20;
 
 /// The largest budget with which no calculation overflows.

@@ -25,7 +25,7 @@ pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Returns whether `_schemas` exists. Another broker may just have created it, so only the
-/// controller can deny that.
+/// controller can rule that out.
 pub(super) async fn topic_exists(schema_log: &SchemaLog) -> Result<bool, SchemaLogError> {
     let exists = || schema_log.node.image().topic(TopicName::SCHEMAS).is_some();
     if exists() {

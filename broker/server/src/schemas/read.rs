@@ -89,8 +89,9 @@ async fn load(
 ) -> Result<(Bytes, Offset), ErrorCode> {
     let Some(local) = LocalRead::plan(hosted, from..end)? else {
         let location = (hosted, from);
-        let all = Isolation::ReadUncommitted;
-        let chunk = reads::read(&schema_log.partitions, &READER, location, PART_BYTES, all).await?;
+        let isolation = Isolation::ReadUncommitted;
+        let chunk =
+            reads::read(&schema_log.partitions, &READER, location, PART_BYTES, isolation).await?;
         let next = chunk.end().ok_or(ErrorCode::OffsetNotAvailable)?;
         return Ok((chunk.bytes, next));
     };

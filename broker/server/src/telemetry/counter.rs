@@ -5,7 +5,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
-/// The number of shards in a [`ShardedCounter`] counter. It exceeds the usual number of threads that
+/// The number of shards in a [`ShardedCounter`]. It exceeds the usual number of threads that
 /// update a counter concurrently.
 const SHARDS: usize = 8;
 
@@ -100,9 +100,9 @@ impl ShardedCounter {
 fn shard() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     thread_local! {
-        static MINE: usize = NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS;
+        static THREAD_SHARD: usize = NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS;
     }
-    MINE.with(|shard| *shard)
+    THREAD_SHARD.with(|shard| *shard)
 }
 
 #[cfg(test)]

@@ -147,8 +147,8 @@ impl<C: Choice, T: Metric> Metric for ByChoice<C, T> {
     }
 
     fn absorb(&self, other: &Self) {
-        for (mine, theirs) in self.metrics.iter().zip(&other.metrics) {
-            mine.absorb(theirs);
+        for (own, theirs) in self.metrics.iter().zip(&other.metrics) {
+            own.absorb(theirs);
         }
     }
 }
@@ -196,8 +196,8 @@ impl<T: Metric> Metric for ByApi<T> {
     }
 
     fn absorb(&self, other: &Self) {
-        for (mine, theirs) in self.0.iter().zip(&other.0) {
-            mine.absorb(theirs);
+        for (own, theirs) in self.0.iter().zip(&other.0) {
+            own.absorb(theirs);
         }
     }
 }
@@ -234,8 +234,8 @@ impl<T: Metric> Metric for ByError<T> {
     }
 
     fn absorb(&self, other: &Self) {
-        for (mine, theirs) in self.0.iter().zip(&other.0) {
-            mine.absorb(theirs);
+        for (own, theirs) in self.0.iter().zip(&other.0) {
+            own.absorb(theirs);
         }
     }
 }

@@ -50,9 +50,9 @@ impl Histogram {
 
 /// Estimates a quantile from cumulative counts. Values between two bounds are interpolated
 /// linearly, like in Prometheus' `histogram_quantile`. Returns NaN if there are no values.
-pub fn quantile(cumulative: &[(f64, u64)], part: f64) -> f64 {
+pub fn quantile(cumulative: &[(f64, u64)], fraction: f64) -> f64 {
     let total = cumulative.last().map_or(0, |(_, count)| *count) as f64;
-    let rank = part * total;
+    let rank = fraction * total;
     let mut below = (0.0, 0.0);
     for &(bound, count) in cumulative {
         let count = count as f64;
@@ -102,8 +102,10 @@ mod tests {
     #[test]
     fn quantiles_are_interpolated_between_two_bounds() {
         let counts = [(1.0, 0), (2.0, 10), (4.0, 20), (f64::INFINITY, 40)];
-        let found: Vec<f64> =
-            [0.125, 0.25, 0.375, 0.5, 0.9].iter().map(|part| quantile(&counts, *part)).collect();
+        let found: Vec<f64> = [0.125, 0.25, 0.375, 0.5, 0.9]
+            .iter()
+            .map(|fraction| quantile(&counts, *fraction))
+            .collect();
         assert_eq!(found, [1.5, 2.0, 3.0, 4.0, 4.0]);
         assert!(quantile(&[], 0.5).is_nan() && quantile(&[(1.0, 0)], 0.5).is_nan());
     }

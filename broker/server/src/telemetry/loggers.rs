@@ -12,7 +12,7 @@ use std::fmt;
 use std::sync::OnceLock;
 
 use parking_lot::Mutex;
-use tracing::Level as Detail;
+use tracing::Level as TracingLevel;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 
@@ -223,14 +223,15 @@ impl Loggers {
 /// Returns the most detailed level that is enabled for this logger.
 fn effective(targets: &Targets, logger: &str) -> Level {
     let target = if logger == ROOT { "" } else { logger };
-    let details = [
-        (Detail::TRACE, Level::Trace),
-        (Detail::DEBUG, Level::Debug),
-        (Detail::INFO, Level::Info),
-        (Detail::WARN, Level::Warn),
-        (Detail::ERROR, Level::Error),
+    let levels = [
+        (TracingLevel::TRACE, Level::Trace),
+        (TracingLevel::DEBUG, Level::Debug),
+        (TracingLevel::INFO, Level::Info),
+        (TracingLevel::WARN, Level::Warn),
+        (TracingLevel::ERROR, Level::Error),
     ];
-    let is_enabled = details.into_iter().find(|(detail, _)| targets.would_enable(target, detail));
+    let is_enabled =
+        levels.into_iter().find(|(tracing_level, _)| targets.would_enable(target, tracing_level));
     is_enabled.map_or(Level::Off, |(_, level)| level)
 }
 
@@ -264,14 +265,16 @@ mod tests {
         loggers.change([("broker::net", Some(Level::Debug)), ("root", Some(Level::Fatal))]);
         assert_eq!(level("broker::net"), Some(Level::Debug));
         assert_eq!((level("root"), level("broker")), (Some(Level::Fatal), Some(Level::Error)));
-        let is_enabled = |target: &str, detail| applied.lock().would_enable(target, &detail);
-        assert!(is_enabled("broker::net::listener", Detail::DEBUG));
+        let is_enabled =
+            |target: &str, tracing_level| applied.lock().would_enable(target, &tracing_level);
+        assert!(is_enabled("broker::net::listener", TracingLevel::DEBUG));
         assert!(
-            !is_enabled("broker::api", Detail::INFO) && is_enabled("broker::api", Detail::ERROR)
+            !is_enabled("broker::api", TracingLevel::INFO)
+                && is_enabled("broker::api", TracingLevel::ERROR)
         );
         loggers.change([("broker::net", None), ("root", None)]);
         assert_eq!(level("broker::net"), Some(Level::Info));
-        assert!(!is_enabled("broker::net::listener", Detail::DEBUG));
+        assert!(!is_enabled("broker::net::listener", TracingLevel::DEBUG));
     }
 
     #[test]

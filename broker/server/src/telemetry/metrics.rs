@@ -148,7 +148,7 @@ impl Metrics {
         // The JMX exporter also reports the sum over all topics, without the label.
         page.aliases_only(|page| sum.write(&[], page));
         page.sample(&OMITTED, &["topic"], (all.len() - listed.len()) as f64);
-        // Sums that began again would look like a reset or a burst.
+        // Once started, the sums continue: restarting them would look like a reset or a burst.
         if all_fit && other_topics.is_none() {
             return;
         }

@@ -20,24 +20,24 @@ const TICKS_PER_SECOND: f64 = 100.0;
 pub fn observe_process(page: &mut Page) {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let machine = fs::read_to_string("/proc/stat").unwrap_or_default();
+    let system_stat = fs::read_to_string("/proc/stat").unwrap_or_default();
     let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
-    let traffic = fs::read_to_string("/proc/self/io").unwrap_or_default();
+    let io_stats = fs::read_to_string("/proc/self/io").unwrap_or_default();
     let open = fs::read_dir("/proc/self/fd").map(|entries| entries.count() as f64).ok();
-    let mut show = |definition: &'static MetricDefinition, value: Option<f64>| {
+    let mut add_sample = |definition: &'static MetricDefinition, value: Option<f64>| {
         if let Some(value) = value {
             page.sample(definition, &[], value);
         }
     };
-    show(&PROCESS_MEMORY, field(&status, "VmRSS:").map(|kilobytes| kilobytes * 1024.0));
-    show(&PROCESS_THREADS, field(&status, "Threads:"));
-    show(&PROCESS_MAX_FDS, field(&limits, "Max open files"));
-    show(&PROCESS_CPU, cpu_seconds(&stat));
-    show(&PROCESS_START, start_seconds(&stat, &machine));
-    show(&PROCESS_FDS, open);
+    add_sample(&PROCESS_MEMORY, field(&status, "VmRSS:").map(|kilobytes| kilobytes * 1024.0));
+    add_sample(&PROCESS_THREADS, field(&status, "Threads:"));
+    add_sample(&PROCESS_MAX_FDS, field(&limits, "Max open files"));
+    add_sample(&PROCESS_CPU, cpu_seconds(&stat));
+    add_sample(&PROCESS_START, start_seconds(&stat, &system_stat));
+    add_sample(&PROCESS_FDS, open);
     // Not available in every container.
-    show(&DISK_READ, field(&traffic, "read_bytes:"));
-    show(&DISK_WRITTEN, field(&traffic, "write_bytes:"));
+    add_sample(&DISK_READ, field(&io_stats, "read_bytes:"));
+    add_sample(&DISK_WRITTEN, field(&io_stats, "write_bytes:"));
 }
 
 /// Returns the first number after `name` at the start of a line.
@@ -52,8 +52,8 @@ fn cpu_seconds(stat: &str) -> Option<f64> {
 }
 
 /// Returns the start time. The 22nd field of `/proc/self/stat` gives it relative to the boot time.
-fn start_seconds(stat: &str, machine: &str) -> Option<f64> {
-    Some(field(machine, "btime")? + ticks(stat, 22)?)
+fn start_seconds(stat: &str, system_stat: &str) -> Option<f64> {
+    Some(field(system_stat, "btime")? + ticks(stat, 22)?)
 }
 
 /// Returns a field, converted from ticks to seconds. Parsing starts after the second field (the

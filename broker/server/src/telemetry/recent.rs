@@ -31,11 +31,11 @@ impl<T: Clone + Default> RecentSamples<T> {
         if samples.is_empty() {
             samples.push_back((Duration::ZERO, T::default()));
         }
-        let (then, was) = samples.front().cloned().expect("there is at least one value");
+        let (then, old_value) = samples.front().cloned().expect("there is at least one value");
         if samples.back().is_some_and(|(last, _)| *last + STEP <= at) {
             samples.push_back((at, now.clone()));
         }
-        (at.saturating_sub(then), was)
+        (at.saturating_sub(then), old_value)
     }
 }
 
@@ -47,8 +47,8 @@ mod tests {
     fn a_difference_covers_the_time_since_the_start_and_later_some_minutes() {
         let recent = RecentSamples::default();
         let baseline_at = |second: u64| {
-            let (ago, was) = recent.since(Duration::from_secs(second), &second);
-            (ago.as_secs(), was)
+            let (ago, old_value) = recent.since(Duration::from_secs(second), &second);
+            (ago.as_secs(), old_value)
         };
         assert_eq!(baseline_at(10), (10, 0));
         assert_eq!(baseline_at(100), (100, 0));

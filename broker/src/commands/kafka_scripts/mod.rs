@@ -35,14 +35,14 @@ pub(super) fn names() -> Vec<&'static str> {
 }
 
 /// The script tables of all crates.
-const TABLES: &[&[Script]] = &[SCRIPTS, bench::kafka_scripts::SCRIPTS, OURS];
+const TABLES: &[&[Script]] = &[SCRIPTS, bench::kafka_scripts::SCRIPTS, LOCAL_SCRIPTS];
 
 /// The scripts that work on the files of this machine.
-const OURS: &[Script] =
+const LOCAL_SCRIPTS: &[Script] =
     &[dump_log::SCRIPT, storage_tool::SCRIPT, server_start::SCRIPT, server_stop::SCRIPT];
 
 /// Runs the script whose name this process was invoked with, if there is one.
-pub fn called() -> Option<ExitCode> {
+pub fn run_if_invoked() -> Option<ExitCode> {
     let mut args = std::env::args_os();
     let name = script_name(&args.next()?)?;
     let args: Vec<String> = args.map(|word| word.to_string_lossy().into_owned()).collect();

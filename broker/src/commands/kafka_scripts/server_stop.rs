@@ -75,8 +75,9 @@ fn signal(name: &str) -> Option<Signal> {
         bare => bare,
     };
     let number = bare.parse::<i32>().ok();
-    let is = |(name, signal): &&(&str, Signal)| *name == bare || number == Some(signal.as_raw());
-    SIGNALS.iter().find(is).map(|(_, signal)| *signal)
+    let matches_name =
+        |(name, signal): &&(&str, Signal)| *name == bare || number == Some(signal.as_raw());
+    SIGNALS.iter().find(matches_name).map(|(_, signal)| *signal)
 }
 
 impl Selection {
@@ -129,7 +130,7 @@ mod tests {
     }
 
     fn selects(choice: &str, line: &str) -> bool {
-        Selection::parse(args(choice)).selects(&Process::called(line))
+        Selection::parse(args(choice)).selects(&Process::with_command_line(line))
     }
 
     #[test]

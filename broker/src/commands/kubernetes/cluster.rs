@@ -37,11 +37,11 @@ impl Cluster {
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
         #[derive(Debug, Parser)]
-        struct Line {
+        struct CommandLine {
             #[command(subcommand)]
             command: Commands,
         }
-        let line: Line = self.parse(&format!("sapwood cluster {arguments}"))?;
+        let line: CommandLine = self.parse(&format!("sapwood cluster {arguments}"))?;
         Box::pin(line.command.run(out)).await
     }
 

@@ -51,9 +51,9 @@ impl Guard {
     async fn review(&self, request: &Value) -> Result<(), String> {
         let id = node_id(request["name"].as_str().unwrap_or_default());
         let id = id.map_err(|failure| one_line(&failure))?;
-        let late = |_| Err(unsafe_stop(id, "the cluster does not respond"));
+        let timed_out = |_| Err(unsafe_stop(id, "the cluster does not respond"));
         let decision = timeout(DECISION_TIMEOUT, Box::pin(self.decide(id, request))).await;
-        let decision = decision.unwrap_or_else(late).map_err(|failure| one_line(&failure));
+        let decision = decision.unwrap_or_else(timed_out).map_err(|failure| one_line(&failure));
         match &decision {
             Ok(()) => eprintln!("broker {id} may stop"),
             Err(reason) => eprintln!("{reason}"),

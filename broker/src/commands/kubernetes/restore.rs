@@ -1,7 +1,8 @@
-//! `sapwood kubernetes restore`: restores a pod's volume, unless the restored cluster has moved on.
+//! `sapwood kubernetes restore`: restores a pod's volume, unless the restored cluster already has a
+//! backup of its own.
 //!
 //! The chart's values may name the backup long after the restore. A new pod or a replaced volume
-//! must then start empty, and copy from the other brokers: it would otherwise take the backup's
+//! must then start empty, and copy from the other brokers: it would otherwise mistake the backup's
 //! records for the current ones.
 
 use std::io;

@@ -19,7 +19,7 @@ impl Decoder {
     pub(super) fn json(self, record: &Record) -> (Value, Value) {
         match self {
             Self::Text => (text(record.key.as_ref()), text(record.value.as_ref())),
-            Self::Coordinator(topic) => coordinators(topic, record),
+            Self::Coordinator(topic) => decode_coordinator_record(topic, record),
         }
     }
 }
@@ -29,7 +29,7 @@ fn text(bytes: Option<&Bytes>) -> Value {
 }
 
 /// Decodes a coordinator's record. If that fails, returns the error and the value as text.
-fn coordinators(topic: CoordinatorTopic, record: &Record) -> (Value, Value) {
+fn decode_coordinator_record(topic: CoordinatorTopic, record: &Record) -> (Value, Value) {
     let key = record.key.as_deref().unwrap_or_default();
     match topic.decode(key, record.value.as_deref()) {
         Ok(decoded) => {

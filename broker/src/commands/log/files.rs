@@ -55,7 +55,7 @@ pub(super) enum DirKind {
 impl DirKind {
     /// Returns the kind of this directory.
     pub(super) fn of(dir: &Path) -> Result<Self, Failure> {
-        let inside = list(dir)?;
+        let entries = list(dir)?;
         let is_segment = |path: &PathBuf| {
             let content = Content::of(path);
             matches!(content, Some(Content::Segment(name)) if name.kind == FileKind::Log)
@@ -65,9 +65,9 @@ impl DirKind {
             let name = path.file_name().and_then(|name| name.to_str());
             name == Some(LOCK_FILE_NAME) || Content::of(path) == Some(Content::Identity)
         };
-        if inside.iter().any(is_segment) || inside.iter().any(|path| is_metadata(path)) {
+        if entries.iter().any(is_segment) || entries.iter().any(|path| is_metadata(path)) {
             Ok(Self::Partition)
-        } else if inside.iter().any(|path| is_shared(path) || is_partition(path)) {
+        } else if entries.iter().any(|path| is_shared(path) || is_partition(path)) {
             Ok(Self::LogDir)
         } else {
             Err(Failure::missing(format!("{} is not a partition or log dir", dir.display()))

@@ -69,7 +69,7 @@ impl Authority {
     }
 
     /// Returns when this authority's certificate among `trusted` expires, as the time since 1970.
-    pub(super) fn ends_in(&self, trusted: &str) -> Option<Duration> {
+    pub(super) fn expiry_in(&self, trusted: &str) -> Option<Duration> {
         client::tls::earliest_expiry(&[self.certificate_in(trusted)?])
     }
 

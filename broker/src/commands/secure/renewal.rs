@@ -1,7 +1,7 @@
 //! The renewal of a cluster's certificates, and the replacement of its authority.
 //!
 //! Brokers reload their files, so nothing restarts. A replacement takes three steps, and the files
-//! of each step work with those of the steps beside it, so they can reach the machines in any
+//! of each step work with those of the adjacent steps, so they can reach the machines in any
 //! order:
 //!
 //! | after the step | `ca.pem` trusts | the brokers' certificates are from | the new key is |
@@ -45,7 +45,7 @@ pub(super) fn renew(files: &Files, chosen: &[String]) -> Result<String, Failure>
     let hosts = if chosen.is_empty() { &all } else { chosen };
     let (authority, trusted) = trusted_authority(files, "ca.key")?;
     sign(files, &authority, hosts)?;
-    Ok(instructions::for_renewal(&files.dir, hosts, authority.ends_in(&trusted)))
+    Ok(instructions::for_renewal(&files.dir, hosts, authority.expiry_in(&trusted)))
 }
 
 /// Takes one step of replacing the authority. Returns the instructions.

@@ -76,7 +76,7 @@ fn check_value(
     value: &str,
     local_only: &[String],
 ) -> Option<Problem> {
-    let what = place(resource, key);
+    let what = describe_key(resource, key);
     if alter::is_removed_key(target(resource), key) {
         let problem =
             Problem::error(what, "dropped: Kafka 4 has removed this key", "No action is needed");
@@ -116,12 +116,15 @@ fn remote_storage(what: String, topic: &str, local_only: &[String]) -> Problem {
 
 fn without_effect(resource: &ConfigResource, key: &str) -> Option<Problem> {
     let Class::NoEffect(why) = alter::row(target(resource), key).ok()?.class else { return None };
-    let problem =
-        Problem::error(place(resource, key), format!("no effect: {why}"), "No action is needed");
+    let problem = Problem::error(
+        describe_key(resource, key),
+        format!("no effect: {why}"),
+        "No action is needed",
+    );
     Some(problem.with_severity(Severity::Info))
 }
 
-fn place(resource: &ConfigResource, key: &str) -> String {
+fn describe_key(resource: &ConfigResource, key: &str) -> String {
     let name = &resource.name;
     match resource.kind {
         ResourceKind::Topic => format!("{key} of topic {name:?}"),

@@ -62,8 +62,9 @@ pub fn stable() -> &'static [Release] {
 /// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent.
 pub fn named(among: &[Release], name: &str) -> Option<Release> {
     let short = name.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");
-    let is_it = |(known, ..): &&Release| *known == short || known.split('-').next() == Some(&short);
-    among.iter().rfind(is_it).copied()
+    let has_name =
+        |(known, ..): &&Release| *known == short || known.split('-').next() == Some(&short);
+    among.iter().rfind(has_name).copied()
 }
 
 /// Returns the release with this level of `metadata.version`.

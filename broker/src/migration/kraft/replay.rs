@@ -75,10 +75,10 @@ impl Replay {
         records.extend(self.brokers.into_values().map(Record::from));
         self.topics.list(&mut records).map_err(Problem::Inconsistent)?;
         for (resource, values) in self.configs {
-            let row = |(key, value): (Arc<str>, Arc<str>)| {
+            let to_record = |(key, value): (Arc<str>, Arc<str>)| {
                 Record::from(ConfigRecord { resource: resource.clone(), key, value: Some(value) })
             };
-            records.extend(values.into_iter().map(row));
+            records.extend(values.into_iter().map(to_record));
         }
         records.push(ProducerIdsRecord { next: self.next_producer_id }.into());
         self.security.list(&mut records).map_err(Problem::Inconsistent)?;

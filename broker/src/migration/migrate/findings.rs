@@ -293,8 +293,8 @@ fn tiering(subject: String, method: Method) -> Finding {
 
 /// Returns the share groups, of whose progress a link can copy only the start offsets.
 fn share_groups(source: &Source) -> Vec<Finding> {
-    let shared = source.groups.iter().flatten().filter(|listed| listed.is_share());
-    let names = Vec::from_iter(shared.map(|listed| listed.group.clone()));
+    let share_groups = source.groups.iter().flatten().filter(|listed| listed.is_share());
+    let names = Vec::from_iter(share_groups.map(|listed| listed.group.clone()));
     if names.is_empty() {
         return Vec::new();
     }

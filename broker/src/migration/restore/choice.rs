@@ -25,14 +25,14 @@ pub(super) struct Choice {
     pub(super) source: Option<Source>,
     /// The clusters that have backups, the most recent first.
     pub(super) clusters: Vec<Cluster>,
-    /// A sentence for each loss that its restore would cause.
+    /// A description of each loss that its restore would cause.
     pub(super) losses: Vec<String>,
     /// The objects whose content was read, with `--verify`.
     pub(super) verified: Option<VerifyProgress>,
 }
 
-/// A cluster in the store. One that has only announced itself, as an interrupted restore does, is
-/// none.
+/// A cluster in the store. One with only empty backups, as an interrupted restore leaves, does not
+/// count.
 pub(super) struct Cluster {
     pub(super) id: String,
     /// Its backups that are not empty, newest first. There is at least one.
@@ -56,7 +56,7 @@ pub(super) struct ChoiceArgs {
 
 impl Choice {
     /// Returns a backup of which only the name is known.
-    pub(super) fn unread(name: &BackupName) -> Self {
+    pub(super) fn name_only(name: &BackupName) -> Self {
         Self {
             name: name.clone(),
             source: None,
@@ -66,7 +66,7 @@ impl Choice {
         }
     }
 
-    /// Returns a sentence for each missing object.
+    /// Returns a description of each missing object.
     pub(super) fn missing(&self) -> &[String] {
         self.source.as_ref().map_or(&[], |source| source.missing.as_slice())
     }

@@ -81,7 +81,7 @@ pub(super) fn broker_list(to: &Destination) -> String {
     Vec::from_iter(to.brokers.iter().map(word)).join(",")
 }
 
-/// Returns the voters. If this one is a broker too, so presumably are the others. Their racks are
+/// Returns the voters. If this node is a broker too, so presumably are the others. Their racks are
 /// unknown.
 fn default_brokers(config: &BrokerConfig) -> Result<Vec<Broker>, Failure> {
     let roles = &config.node.process_roles;

@@ -99,7 +99,7 @@ impl Restore {
         let is_repeated = !is_dry_run && node.belongs_to(&to.cluster_id);
         let is_superseded = node.superseding_backup(&to.cluster_id).await?.is_some();
         let choice = match &self.choice.backup {
-            Some(name) if is_repeated || is_superseded => Choice::unread(name),
+            Some(name) if is_repeated || is_superseded => Choice::name_only(name),
             _ => Box::pin(self.choice.choose(&node, &to, self.verify)).await?,
         };
         if to.cluster_id == choice.name.cluster_id {

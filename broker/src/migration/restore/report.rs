@@ -17,7 +17,7 @@ use super::destination::broker_list;
 /// The age from which a backup looks too old for the default of `remote.backup.interval.ms`.
 const OLD_MS: i64 = 5 * 60_000;
 
-/// The age from which retention may take a noticeable part of a backup.
+/// The age from which retention may delete a noticeable part of a backup.
 const STALE_MS: i64 = 2 * 3_600_000;
 
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -146,7 +146,7 @@ impl Report<'_> {
                 writeln!(out, "{:INDENT$}{}  {} ago", "", backup.key(), age(backup, self.now))?;
             }
         }
-        // A key is copied, so it is never wrapped.
+        // Users copy the key, so it is never wrapped.
         writeln!(out, "{:INDENT$}{}", "backup", name.key())?;
         let mut text = age(name, self.now);
         if age_ms(name, self.now) >= OLD_MS {

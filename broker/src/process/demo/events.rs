@@ -2,7 +2,7 @@
 //!
 //! The events of a second depend only on that second and on the host, so the history and the live
 //! events fit together. The traffic rises and falls, and about every ten minutes the database runs
-//! out of connections, which all services feel.
+//! out of connections, which affects all services.
 //!
 //! The JSON is formatted as text, because serde_json would take seconds for the history in a build
 //! without optimization.
@@ -46,9 +46,9 @@ impl Host {
             .fold(second as u64, |seed, byte| RandomGenerator(seed ^ u64::from(byte)).next_u64());
         let mut random = RandomGenerator(seed);
         let has_incident = has_incident(second);
-        let retries = if has_incident { 1.6 } else { 1.0 };
+        let retry_factor = if has_incident { 1.6 } else { 1.0 };
         let count =
-            (self.rate * traffic(second) * retries + random.below(100) as f64 / 100.0) as u64;
+            (self.rate * traffic(second) * retry_factor + random.below(100) as f64 / 100.0) as u64;
         let event = |index: u64| {
             let millisecond = (index * 1_000 + random.below(1_000)) / count;
             let time = Timestamp::from_millisecond(second * 1_000 + millisecond as i64).ok()?;

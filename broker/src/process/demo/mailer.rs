@@ -37,7 +37,7 @@ pub(super) async fn run(context: &DemoContext) -> Result<(), Error> {
 
 /// Deletes the groups in which a replay keeps its position. Retention deletes the dead letters
 /// after that position too, which a later `sapwood dev` would report as lost records.
-pub(super) async fn forget_replays(context: &DemoContext) -> Result<(), Error> {
+pub(super) async fn delete_replay_groups(context: &DemoContext) -> Result<(), Error> {
     let admin = Admin::new(context.client("demo"));
     let position = format!("{GROUP}.replay");
     let copy = format!("{GROUP}.replay.kept");

@@ -2,7 +2,7 @@
 //! show.
 //!
 //! ```text
-//! five shippers ──► demo-logs ──┬──► demo-indexer   reads in bulks, so it always has some lag
+//! five shippers ──► demo-logs ──┬──► demo-indexer   reads batches, so it always has some lag
 //!                               └──► demo-counter ──► demo-counts   in transactions
 //! checkout ──┬──► demo-orders                       in Avro, with a registered schema
 //!            └──► demo-emails ──► demo-mailer ──► dlq.demo-emails   a queue, and its dead letters
@@ -114,7 +114,7 @@ async fn run(context: &DemoContext) -> Result<(), Error> {
     clients.extend([indexer::run(context).boxed(), counter::run(context).boxed()]);
     clients.extend([checkout::run(context).boxed(), mailer::run(context).boxed()]);
     try_join_all(clients).await?;
-    mailer::forget_replays(context).await?;
+    mailer::delete_replay_groups(context).await?;
     mark_as_read(context).await
 }
 
@@ -201,6 +201,6 @@ async fn end_offsets(admin: &Admin, name: &str) -> Result<BTreeMap<TopicPartitio
     let view = admin.cluster().require_or_create(&topic(name)).await?;
     let found = view.topics.get(&topic(name));
     let partitions = Vec::from_iter(found.iter().flat_map(|topic| topic.topic_partitions()));
-    let extents = admin.offset_bounds(&partitions).await?;
-    Ok(extents.into_iter().filter_map(|(of, extent)| Some((of, extent.end?))).collect())
+    let all_bounds = admin.offset_bounds(&partitions).await?;
+    Ok(all_bounds.into_iter().filter_map(|(of, bounds)| Some((of, bounds.end?))).collect())
 }

@@ -52,13 +52,13 @@ impl Running {
         let connector = platform.connector.clone();
         let node = OpenedNode::open(platform, settings, endpoints(&for_controllers)).await?;
         console.joining(node.controller(), connector);
-        let last = watch::Sender::new(false);
+        let controller_shutdown = watch::Sender::new(false);
         // Announce the client listeners, or the controller listeners if the node has no client
         // listeners.
         let announced = if bound.is_empty() { &for_controllers } else { &bound };
         let address = |bound: &Bound| (bound.listener.name.as_str().to_owned(), bound.at);
         let addresses = announced.iter().map(address).collect();
-        serve_controllers(&node, for_controllers, &last);
+        serve_controllers(&node, for_controllers, &controller_shutdown);
         let node = node.join(endpoints(&bound)).await?;
         // Started before clients are served, so that the console includes all requests. Until then,
         // connections wait in the backlog.
@@ -74,7 +74,7 @@ impl Running {
         let mut listeners = serve_clients(&node, bound, extensions, &shutdown);
         listeners.extend(zookeeper.map(|port| port.serve(&node, shutdown.subscribe())));
         info!(node_id = node.broker.node_id().get(), cluster_id = %node.broker.cluster_id(), http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
-        let for_controllers = last;
+        let for_controllers = controller_shutdown;
         Ok(Self {
             node,
             addresses,
@@ -129,9 +129,9 @@ impl Running {
         self.shutdown.send_replace(true);
         // Responses in progress may still be sent.
         let config = self.node.broker.config();
-        let drained = tokio::time::Instant::now() + config.node.shutdown_timeout;
+        let deadline = tokio::time::Instant::now() + config.node.shutdown_timeout;
         for listener in self.listeners {
-            let _ = tokio::time::timeout_at(drained, listener).await;
+            let _ = tokio::time::timeout_at(deadline, listener).await;
         }
         self.node.stop().await;
         self.for_controllers.send_replace(true);

@@ -16,12 +16,12 @@ const LIMIT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(20);
 
 /// The files and settings of a node.
-struct Machine {
+struct TestNode {
     dir: TempDir,
     overrides: Vec<String>,
 }
 
-impl Machine {
+impl TestNode {
     /// Returns a controller and a broker that joins it. They use the features that have tasks of
     /// their own.
     fn pair() -> [Self; 2] {
@@ -92,7 +92,7 @@ impl Machine {
 /// checkpoints.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_task_that_panics_is_restarted_unless_it_is_critical() {
-    let [machine, _] = Machine::pair();
+    let [machine, _] = TestNode::pair();
     let running = machine.start().await;
     let mut restarted = running.node.tasks.all();
     restarted.retain(|task| task.on_panic == OnPanic::Restart);
@@ -119,7 +119,7 @@ async fn a_task_that_panics_is_restarted_unless_it_is_critical() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_critical_task_that_panics_stops_the_broker() {
-    let [controller, broker] = Machine::pair();
+    let [controller, broker] = TestNode::pair();
     let mut tested = BTreeSet::new();
     let controller = controller.fail_critical_tasks(&mut tested).await;
     broker.fail_critical_tasks(&mut tested).await.stop().await;

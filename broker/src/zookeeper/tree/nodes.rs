@@ -80,7 +80,11 @@ impl Tree {
     pub(super) fn view(&self, path: &str) -> Option<View> {
         let node = self.nodes.get(path)?;
         let data = node.data.as_ref().map(|data| data.0.clone());
-        Some(View { data, children: node.children.iter().cloned().collect(), history: node.stat() })
+        Some(View {
+            data,
+            children: node.children.iter().cloned().collect(),
+            base_stat: node.stat(),
+        })
     }
 
     pub(super) fn stat(&self, path: &str) -> Option<Stat> {

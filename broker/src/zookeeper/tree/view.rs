@@ -2,14 +2,14 @@
 
 use protocol::zookeeper::Stat;
 
-/// The data, the children and the history of a node.
+/// The data, the children and the versions of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct View {
     pub(crate) data: Option<Vec<u8>>,
     pub(crate) children: Vec<String>,
     /// The versions and times, which are zero for a computed node, except for the times of an
     /// offset. [`View::stat`] adds the sizes.
-    pub(crate) history: Stat,
+    pub(crate) base_stat: Stat,
 }
 
 impl View {
@@ -40,6 +40,6 @@ impl View {
     /// Returns the node's statistics.
     pub(crate) fn stat(&self) -> Stat {
         let data_length = self.data.as_ref().map_or(0, Vec::len);
-        Stat { data_length, children: self.children.len(), ..self.history }
+        Stat { data_length, children: self.children.len(), ..self.base_stat }
     }
 }

@@ -205,7 +205,7 @@ impl<'a> Keys<'a> {
     }
 }
 
-/// The server repeats failed requests itself, with one backoff for all of them.
+/// The broker repeats failed requests itself, with one backoff for all of them.
 fn no_retries() -> RetryConfig {
     RetryConfig { max_retries: 0, ..RetryConfig::default() }
 }

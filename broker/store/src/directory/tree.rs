@@ -121,7 +121,7 @@ impl Tree {
     }
 
     /// Returns the `limit` lowest names in a directory, from `first` on. Removes the abandoned
-    /// files that it meets.
+    /// files that it finds.
     fn first_names(&self, dir: &str, first: &str, limit: usize) -> io::Result<BTreeSet<String>> {
         let mut names = BTreeSet::new();
         let Some(entries) = if_present(fs::read_dir(self.path_of(dir)?))? else { return Ok(names) };

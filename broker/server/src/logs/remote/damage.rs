@@ -109,8 +109,8 @@ impl ObjectName {
 }
 
 impl Partitions {
-    /// Commits a damage report to the metadata, where leaders and the backup coordinator act on
-    /// them. Logs the damage that is new.
+    /// Commits a damage report to the metadata, where leaders and the backup coordinator act on it.
+    /// Logs the damage that is new.
     pub(crate) async fn report_damage(&self, report: ReportDamage) -> Result<(), ApiError> {
         let image = self.image();
         let mut found = report.found;

@@ -225,8 +225,8 @@ impl Cleaner<'_> {
                 warn_of_remote_only_records(&work_item.hosted);
             }
         }
-        let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
-        let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
+        let dirty_ranges: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
+        let job = jobs.swap_remove(schedule::choose(&dirty_ranges)?);
         // The log may have been paused since it was examined.
         let is_free = self.partitions.compactions.busy.lock().insert(job.hosted.key());
         is_free.then_some(job)
@@ -284,13 +284,13 @@ impl Cleaner<'_> {
         let throttle = Throttle::new(self.partitions);
         let throttle_step = |bytes| {
             throttle.acquire(bytes)?;
-            if is_served(&job.hosted).is_ok() {
+            if check_not_retired(&job.hosted).is_ok() {
                 ControlFlow::Continue(())
             } else {
                 ControlFlow::Break(())
             }
         };
-        let rules = self.rules(job);
+        let limits = self.limits(job);
         let swap_in = |swap: &Swap| {
             bytes_before.set(bytes_before.get() + swap.stats().bytes_before);
             bytes_after.set(bytes_after.get() + swap.stats().bytes_after);
@@ -300,7 +300,7 @@ impl Cleaner<'_> {
         let result = job.compaction.run(
             job.dirty_range,
             now,
-            rules,
+            limits,
             ThrottleFn::new(&throttle_step),
             swap_in,
         );
@@ -372,7 +372,7 @@ impl Cleaner<'_> {
     fn handle_result(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
         let hosted = &job.hosted;
         // If the topic was deleted, an error is no sign of a failing disk.
-        match is_served(hosted).and(result) {
+        match check_not_retired(hosted).and(result) {
             Ok(Some(point)) if point > job.dirty_range.from => {
                 self.record_cleaner_point(job, point)
             }
@@ -451,7 +451,7 @@ impl Cleaner<'_> {
         if has_backup { partition.backed_up_to(remote) } else { Offset(i64::MAX) }
     }
 
-    fn rules(&self, Job { config, keeps_expired_from, .. }: &Job) -> CompactionLimits {
+    fn limits(&self, Job { config, keeps_expired_from, .. }: &Job) -> CompactionLimits {
         let log = &self.partitions.config().log;
         let memory_bytes = self.partitions.node.platform.memory_bytes;
         let budget = self.partitions.config().network.client_memory(memory_bytes);
@@ -467,7 +467,7 @@ impl Cleaner<'_> {
 
 /// Ends a compaction whose topic was deleted. By then, the files in the directory may belong to a
 /// new topic with the same name.
-fn is_served(hosted: &HostedPartition) -> Result<(), CompactError> {
+fn check_not_retired(hosted: &HostedPartition) -> Result<(), CompactError> {
     hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
 }
 
@@ -543,7 +543,7 @@ mod tests {
     fn written(partition_dir: &std::path::Path) -> Arc<HostedPartition> {
         let topic = TopicName::new("settings").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
-        let opening = OpenContext {
+        let open_context = OpenContext {
             topic_id: None,
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
@@ -552,7 +552,7 @@ mod tests {
         };
         let files = OpenFiles::new(AnyDisk::OS, Budget::default());
         let config = LogConfig { segment_bytes: 1000, compact: true, ..LogConfig::default() };
-        let (log, _) = Log::open(&files, partition_dir, config, opening).expect("a new log");
+        let (log, _) = Log::open(&files, partition_dir, config, open_context).expect("a new log");
         let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);
         partition.become_leader(
             engine::partition::Leadership::alone(NodeId(1), LeaderEpoch(0)),
@@ -604,7 +604,7 @@ mod tests {
         std::fs::rename(&partition_dir, dir.path().join("gone")).expect("it is deleted");
         std::fs::create_dir(&partition_dir).expect("it is created again");
         std::fs::File::create(partition_dir.join("00000000000000000000.log")).expect("a new log");
-        let rules = CompactionLimits {
+        let limits = CompactionLimits {
             delete_retention_ms: 0,
             keeps_expired_from: Offset(i64::MAX),
             segment_bytes: 1000,
@@ -612,10 +612,10 @@ mod tests {
             decompressed_bytes_max: 1 << 20,
         };
         let ended =
-            compaction.run(dirty_range, TimestampMs(0), rules, ThrottleFn::unlimited(), |_| {
+            compaction.run(dirty_range, TimestampMs(0), limits, ThrottleFn::unlimited(), |_| {
                 ControlFlow::Break(())
             });
         assert!(ended.is_err(), "{ended:?}");
-        assert!(matches!(is_served(&hosted).and(ended), Err(CompactError::Stopped)));
+        assert!(matches!(check_not_retired(&hosted).and(ended), Err(CompactError::Stopped)));
     }
 }

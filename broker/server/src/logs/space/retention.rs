@@ -127,8 +127,8 @@ impl Partitions {
         }
     }
 
-    /// Applies the topic's retention if this is the original of a partition, and deletes the
-    /// segments before the log start.
+    /// Applies the topic's retention if this replica is the leader and not the copy of a link, and
+    /// deletes the segments before the log start.
     ///
     /// Returns the time at which there may be more to do, even if the partition does not change.
     fn apply_retention(
@@ -141,7 +141,7 @@ impl Partitions {
         // Step 1: advance the log start.
         for reason in [DeletionReason::Age, DeletionReason::Size] {
             // This deletes nothing on a follower or in the copy of a link, which take their start
-            // from the original.
+            // from their leader or their source.
             _ = self.delete_records((hosted, &mut *partition), reason, &context);
         }
         self.record_proposal(hosted, partition, config);

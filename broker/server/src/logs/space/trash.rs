@@ -149,7 +149,7 @@ impl Expiry {
     }
 
     /// Returns the deletions that this process has seen happen, and whose dates are too early. Each
-    /// comes with the right one.
+    /// comes with its correct date.
     fn misdated(&self, now: Instant, date: TimestampMs) -> Vec<DatedDeletion> {
         self.select(|(deletion, at)| {
             let corrected_ms =
@@ -318,8 +318,8 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
         .unwrap_or_default()
 }
 
-/// Drops this broker's copies of deleted topics. The controller purges those that cannot return
-/// without them.
+/// Drops this broker's copies of deleted topics. The controller purges those that cannot be
+/// undeleted without them.
 pub(super) async fn drop_copies(
     partitions: &Partitions,
     trash_usages: &[TrashUsage<'_>],
@@ -352,7 +352,7 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
 #[derive(Debug, Default)]
 pub(super) struct TrashCollector {
     revision: TrashRevision,
-    /// The last purge for which the strays were searched.
+    /// The last purge for which the stray logs were searched.
     last_purge_seen: u64,
     /// True if the last call has found logs that it may have failed to erase, or that a
     /// reassignment can make obsolete.

@@ -127,7 +127,7 @@ impl Flusher {
         let is_online = !self.dir().has_failed();
         for request in requests {
             let hosted = &request.hosted;
-            // This precedes the look at the log, so that any later append queues the partition
+            // This comes before the log is read, so that any later append queues the partition
             // again.
             hosted.begin_sync();
             // Waiting for one partition's lock would delay all others. The partition may also have

@@ -107,7 +107,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         self.update_reservations();
     }
 
-    /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other
+    /// Releases the buffer of an idle connection. A large one is kept for a moment, if no other
     /// connection needs the memory.
     pub(super) fn release_idle_buffer(&mut self) {
         if self.frames.buffered() > 0 {

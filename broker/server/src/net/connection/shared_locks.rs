@@ -61,11 +61,11 @@ async fn serve(node: &Node, stream: DuplexStream) -> Closed {
     let permit = counts.enter(address.ip(), 1, false).expect("a slot is free");
     let peer = ClientConnection::new(address, "PLAINTEXT".into(), Arc::default());
     let origin = peer.origin();
-    let logins = broker.memory_pools().of(&peer.tenant());
+    let login_pool = broker.memory_pools().of(&peer.tenant());
     let requests = Box::new((Dispatcher::new(Arc::clone(broker)), peer));
     let (_shutdown, stopping) = watch::channel(false);
     let connection =
-        Connection::new(stream, requests, LENIENT, permit, logins, Arc::default(), stopping);
+        Connection::new(stream, requests, LENIENT, permit, login_pool, Arc::default(), stopping);
     broker.scheduler().serve(origin, Box::pin(connection.serve())).await
 }
 

@@ -65,7 +65,7 @@ fn memory_pool() -> MemoryPool {
 }
 
 fn serve_with_pool(
-    logins: MemoryPool,
+    login_pool: MemoryPool,
     requests: impl RequestHandler + Send + 'static,
     limits: Limits,
     slots: usize,
@@ -85,7 +85,7 @@ fn serve_with_pool(
         Box::new(requests),
         limits,
         permit,
-        logins,
+        login_pool,
         Arc::default(),
         stopping,
     );
@@ -121,13 +121,13 @@ impl Served {
 
 #[tokio::test]
 async fn responses_are_sent_in_the_order_of_their_requests() {
-    let (tell_first, first) = oneshot::channel();
-    let (tell_second, second) = oneshot::channel();
+    let (release_first, first) = oneshot::channel();
+    let (release_second, second) = oneshot::channel();
     let mut served = serve(LENIENT, 100, vec![first, second]);
     served.send(&["a", "w1", "w2", "n", "r", "b", "c", "never read"]).await;
     served.receives("a").await;
-    tell_second.send(()).expect("the request is waiting");
-    tell_first.send(()).expect("the request is waiting");
+    release_second.send(()).expect("the request is waiting");
+    release_first.send(()).expect("the request is waiting");
     served.receives("w1w2rb").await;
     assert!(matches!(served.closed.await, Ok(Closed::Refused(why)) if why == "closed on request"));
 }
@@ -183,11 +183,11 @@ fn oversized(kind: &str) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_headroom() {
-    let (tell, awaited) = oneshot::channel();
+    let (release, awaited) = oneshot::channel();
     let mut served = serve(LARGE_REQUESTS, 100, vec![awaited]);
     served.send(&[&oversized("w")]).await;
     tokio::time::sleep(STALL * 5).await;
-    tell.send(()).expect("the request is waiting");
+    release.send(()).expect("the request is waiting");
     served.receives(&oversized("w")).await;
 }
 
@@ -195,7 +195,7 @@ async fn a_request_may_wait_for_the_broker_while_its_tenant_has_no_headroom() {
 /// earlier request.
 #[tokio::test(start_paused = true)]
 async fn a_complete_query_may_wait_for_its_permit_while_slots_are_scarce() {
-    let (tell, awaited) = oneshot::channel();
+    let (release, awaited) = oneshot::channel();
     let mut served = serve(LARGE_REQUESTS, 1, vec![awaited]);
     served.send(&["w"]).await;
     // The request is the API key of Metadata.
@@ -203,14 +203,14 @@ async fn a_complete_query_may_wait_for_its_permit_while_slots_are_scarce() {
     tokio::time::sleep(SHORT).await;
     served.client.write_all(&[3]).await.expect("the broker is reading");
     tokio::time::sleep(STALL * 5).await;
-    tell.send(()).expect("the request is waiting");
+    release.send(()).expect("the request is waiting");
     served.receives("w\0\x03").await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_trickle_does_not_keep_the_overcommit_from_others() {
     let memory_pool = memory_pool();
-    let (_tell, awaited) = oneshot::channel();
+    let (_release, awaited) = oneshot::channel();
     let mut first =
         serve_with_pool(memory_pool.clone(), Echo { awaited: vec![awaited] }, LARGE_REQUESTS, 100);
     first.send(&[&oversized("w")]).await;
@@ -284,7 +284,7 @@ async fn queries_on_many_connections_stop_at_the_headroom_of_their_tenant() {
 async fn an_overcommit_keeps_another_tenant_waiting_for_less_than_a_request_timeout() {
     let memory_pools = MemoryPools::new(1 << 20, Arc::default());
     let [eve, ada] = ["eve", "ada"].map(|name| memory_pools.of(&Tenant::Principal(name.into())));
-    let (_tell, awaited) = oneshot::channel();
+    let (_release, awaited) = oneshot::channel();
     let mut first = serve_with_pool(eve, Echo { awaited: vec![awaited] }, LARGE_REQUESTS, 100);
     first.send(&[&oversized("w")]).await;
     tokio::time::sleep(SHORT).await;
@@ -397,13 +397,13 @@ async fn half_sent_requests_and_unread_responses_within_the_allowance_are_reserv
 async fn a_surplus_response_has_a_whole_second_to_be_sent() {
     for (unread_for, is_closed) in [(CHECK_INTERVAL / 2, false), (CHECK_INTERVAL + SHORT, true)] {
         let memory_pool = memory_pool();
-        let (tell, awaited) = oneshot::channel();
+        let (release, awaited) = oneshot::channel();
         let echo = Echo { awaited: vec![awaited] };
         let mut served = serve_with_pool(memory_pool.clone(), echo, LARGE_REQUESTS, 100);
         served.send(&[&oversized("w")]).await;
         tokio::time::sleep(CHECK_INTERVAL * 3 / 4).await;
         let _others = memory_pool.reserve(MemoryCategory::Responses, 600_000);
-        tell.send(()).expect("the request is waiting");
+        release.send(()).expect("the request is waiting");
         tokio::time::sleep(unread_for).await;
         assert_eq!(served.closed.is_finished(), is_closed);
     }

@@ -79,7 +79,8 @@ impl BrokerBalancer {
             return;
         }
         self.supervised_at = now;
-        let is_gone = |id| image.brokers().get(id).is_none_or(|broker| !broker.is_writable());
+        let is_unavailable =
+            |id| image.brokers().get(id).is_none_or(|broker| !broker.is_writable());
         let mut partitions = Vec::new();
         for planned_move in &self.started {
             let id = &planned_move.partition.id;
@@ -87,7 +88,7 @@ impl BrokerBalancer {
             if known.reassignment.is_none() || !known.replicas.starts_with(&planned_move.replicas) {
                 continue;
             }
-            if planned_move.added().any(is_gone) {
+            if planned_move.added().any(is_unavailable) {
                 warn!(partition = %id, "automatic balancing is cancelling a move to an unavailable broker");
                 let topic = id.topic.to_string();
                 let partition = id.partition;
@@ -110,7 +111,7 @@ impl BrokerBalancer {
                 (TopicPartition { topic: topic.name.clone(), partition }, known.replicas.to_vec())
             }));
         }
-        let open = open_brokers(&inventory).into_keys().collect();
+        let available = available_brokers(&inventory).into_keys().collect();
         let planned = replication.node.platform.workers.run(move || {
             let mut planner = inventory.planner();
             let imbalance = planner.balance();
@@ -118,7 +119,7 @@ impl BrokerBalancer {
         });
         let Ok((moves, imbalance)) = planned.await else { return };
         let is_overloaded = self.overloads.record(imbalance.overloaded);
-        if self.schedule.end_check(open, imbalance.is_significant || is_overloaded) {
+        if self.schedule.end_check(available, imbalance.is_significant || is_overloaded) {
             self.overloads = Overloads::default();
             let partitions = moves.len();
             let bytes = moves.iter().map(Move::bytes).sum::<u64>();
@@ -134,7 +135,7 @@ impl BrokerBalancer {
         if self.waiting.is_empty() {
             return Ok(());
         }
-        let mut headroom_by_broker = open_brokers(
+        let mut headroom_by_broker = available_brokers(
             &take_inventory(replication, image).await.ok_or("a broker does not respond")?,
         );
         if !headroom_by_broker.keys().eq(self.schedule.targets()) {
@@ -198,8 +199,8 @@ async fn finish_batch(
 }
 
 /// Returns the current replicas of a move's partition, unless its topic was deleted.
-fn replicas<'a>(image: &'a Image, of: &Move) -> Option<&'a [NodeId]> {
-    let id = &of.partition.id;
+fn replicas<'a>(image: &'a Image, planned_move: &Move) -> Option<&'a [NodeId]> {
+    let id = &planned_move.partition.id;
     image.partition(&id.topic, id.partition).map(|partition| &*partition.replicas)
 }
 
@@ -223,9 +224,9 @@ async fn take_inventory(replication: &Replication, image: &Image) -> Option<Clus
 }
 
 /// Returns the brokers that accept new replicas, with their free space in bytes.
-fn open_brokers(inventory: &ClusterInventory) -> BTreeMap<NodeId, u64> {
+fn available_brokers(inventory: &ClusterInventory) -> BTreeMap<NodeId, u64> {
     let brokers =
         inventory.brokers.iter().map(|(id, broker_inventory)| broker_inventory.broker(*id));
-    let open = brokers.filter(|placed| placed.state == State::Available);
-    open.map(|placed| (placed.id, placed.headroom.unwrap_or(u64::MAX))).collect()
+    let available = brokers.filter(|broker| broker.state == State::Available);
+    available.map(|broker| (broker.id, broker.headroom.unwrap_or(u64::MAX))).collect()
 }

@@ -56,8 +56,8 @@ impl DiskBalancer {
 
 fn start(replication: &Replication, moves: &[DiskMove]) {
     for DiskMove { partition, to, .. } in moves {
-        let unique = replication.node.platform.random.uuid();
-        if let Err(error) = replication.partitions.move_replica(partition, Path::new(to), unique) {
+        let move_id = replication.node.platform.random.uuid();
+        if let Err(error) = replication.partitions.move_replica(partition, Path::new(to), move_id) {
             info!(%partition, log_dir = to, %error, "automatic balancing has skipped a move");
         }
     }

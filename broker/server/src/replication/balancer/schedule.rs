@@ -22,13 +22,13 @@ pub(super) struct BalanceSchedule<T> {
     /// The targets at the last check. A change ends the cooldown, so that a new broker or disk is
     /// filled promptly.
     targets: Vec<T>,
-    was_uneven: bool,
+    was_imbalanced: bool,
     cooldown_since: Option<Instant>,
 }
 
 impl<T> Default for BalanceSchedule<T> {
     fn default() -> Self {
-        Self { checked_at: None, targets: Vec::new(), was_uneven: false, cooldown_since: None }
+        Self { checked_at: None, targets: Vec::new(), was_imbalanced: false, cooldown_since: None }
     }
 }
 
@@ -45,14 +45,14 @@ impl<T: PartialEq> BalanceSchedule<T> {
     }
 
     /// Records the result of a check, and returns whether to start a plan.
-    pub(super) fn end_check(&mut self, targets: Vec<T>, is_uneven: bool) -> bool {
+    pub(super) fn end_check(&mut self, targets: Vec<T>, is_imbalanced: bool) -> bool {
         if targets != self.targets {
             self.targets = targets;
-            self.was_uneven = false;
+            self.was_imbalanced = false;
             self.cooldown_since = None;
         }
-        let is_uneven = is_uneven && self.cooldown_since.is_none();
-        std::mem::replace(&mut self.was_uneven, is_uneven) && is_uneven
+        let is_imbalanced = is_imbalanced && self.cooldown_since.is_none();
+        std::mem::replace(&mut self.was_imbalanced, is_imbalanced) && is_imbalanced
     }
 
     /// Returns the targets at the last check.
@@ -62,7 +62,7 @@ impl<T: PartialEq> BalanceSchedule<T> {
 
     /// Begins a cooldown.
     pub(super) fn start_cooldown(&mut self, now: Instant) {
-        self.was_uneven = false;
+        self.was_imbalanced = false;
         self.cooldown_since = Some(now);
     }
 }
@@ -97,9 +97,9 @@ mod tests {
     fn a_plan_needs_a_lasting_imbalance_and_a_cooldown_unless_the_targets_change() {
         let at = |minutes: u64| Instant(Duration::from_secs(60 * minutes));
         let mut schedule = BalanceSchedule::default();
-        let mut starts = |minute, targets: u8, is_uneven| {
+        let mut starts = |minute, targets: u8, is_imbalanced| {
             let starts = schedule.begin_check(at(minute), Duration::from_secs(60))
-                && schedule.end_check((0..targets).collect(), is_uneven);
+                && schedule.end_check((0..targets).collect(), is_imbalanced);
             if starts {
                 schedule.start_cooldown(at(minute));
             }

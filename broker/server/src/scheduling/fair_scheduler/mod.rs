@@ -35,8 +35,8 @@ impl FairScheduler {
         // Serve as many connections at a time as there are threads. With a lower limit, a few
         // connections stalled on page faults in a memory map would block all the others.
         let threads = Handle::current().metrics().num_workers();
-        // Beside others, a tenant can still use all processors of a small machine, and most of a
-        // large one.
+        // While it competes with others, a tenant can still use all processors of a small machine,
+        // and most of a large one.
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         let share = processors.max(2).min(threads - threads / 8);
         Self::new(threads, share)

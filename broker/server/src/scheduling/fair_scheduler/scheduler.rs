@@ -134,8 +134,8 @@ impl FairScheduler {
         self.unlock_and_wake(state, granted);
     }
 
-    /// Stops counting the long time slices, and grants the slots that this opens. Returns whether
-    /// the shares still apply.
+    /// Stops counting the long time slices, and grants the slots that this makes available. Returns
+    /// whether the shares still apply.
     pub(super) fn periodic_check(&self) -> bool {
         let mut state = self.state.lock();
         debug_assert!(state.checks_left > 0, "one timer runs, and only while the shares apply");

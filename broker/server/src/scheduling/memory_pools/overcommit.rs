@@ -1,4 +1,4 @@
-//! The time limit of an overcommit that the periodic check of no connection covers.
+//! The time limit of an overcommit outside a connection, which has no periodic check.
 
 use std::pin::pin;
 use std::time::Duration;

@@ -30,7 +30,7 @@ pub(super) struct Batches {
 pub(super) enum Framed {
     /// A batch parsed as format 2. As in Kafka, any magic byte other than 0 and 1 counts as this
     /// format.
-    Present { batch: RecordBatch, magic: i8 },
+    Current { batch: RecordBatch, magic: i8 },
     /// The bytes of a batch in a format before Kafka 0.11.
     Old(Vec<u8>),
 }
@@ -92,7 +92,7 @@ impl Batches {
         }
         let magic = std::mem::replace(format, MAGIC).cast_signed();
         RecordBatch::parse(bytes.into())
-            .map(|batch| Some(Framed::Present { batch, magic }))
+            .map(|batch| Some(Framed::Current { batch, magic }))
             .map_err(|error| JavaException::kafka("CorruptRecordException", error.to_string()))
     }
 

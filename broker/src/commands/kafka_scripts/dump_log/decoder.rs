@@ -67,7 +67,7 @@ impl Decoder {
         record: &Record,
     ) -> Result<(Option<String>, Option<String>), JavaException> {
         match self {
-            Self::Coordinator(topic) => coordinators(topic, record),
+            Self::Coordinator(topic) => decode_coordinator_record(topic, record),
             Self::ClusterMetadata => Ok((None, Some(cluster_metadata(record)))),
             Self::Data { key, value } => Ok((
                 record.key.as_ref().map(|bytes| key.show(bytes)),
@@ -122,7 +122,7 @@ fn cluster_metadata(record: &Record) -> String {
     }
 }
 
-fn coordinators(
+fn decode_coordinator_record(
     topic: CoordinatorTopic,
     record: &Record,
 ) -> Result<(Option<String>, Option<String>), JavaException> {

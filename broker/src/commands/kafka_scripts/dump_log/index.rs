@@ -120,7 +120,7 @@ pub(super) fn dump(
 impl Framed {
     pub(super) fn last_offset(&self) -> i64 {
         match self {
-            Self::Present { batch, .. } => batch.header().last_offset().get(),
+            Self::Current { batch, .. } => batch.header().last_offset().get(),
             Self::Old(bytes) => bytes.first_chunk().copied().map_or(0, i64::from_be_bytes),
         }
     }

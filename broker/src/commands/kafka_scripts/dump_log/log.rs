@@ -26,7 +26,7 @@ pub(super) fn dump(
     heading(path, output)?;
     let mut batches = Batches::open(path)?.slice(0, bytes_max)?;
     let data = options::prints_data(parsed);
-    let printed = Printed {
+    let print_options = PrintOptions {
         deep: data || parsed.has(options::DEEP_ITERATION),
         data: data.then_some(decoder),
         metadata: !parsed.has(options::SKIP_RECORD_METADATA),
@@ -35,11 +35,11 @@ pub(super) fn dump(
     let mut last = -1;
     while let Some(framed) = batches.next()? {
         match framed {
-            Framed::Present { batch, magic } => {
+            Framed::Current { batch, magic } => {
                 output.line(batch_line(&batch, magic, valid));
-                if printed.deep {
-                    let mut hole = |from, to| mismatches.hole(&absolute(path), from, to);
-                    printed.records(&batch, &mut last, &mut hole, output)?;
+                if print_options.deep {
+                    let mut gap = |from, to| mismatches.gap(&absolute(path), from, to);
+                    print_options.records(&batch, &mut last, &mut gap, output)?;
                 }
                 valid += batch.size_in_bytes() as u64;
             }
@@ -131,25 +131,25 @@ fn old_line(bytes: &[u8], position: u64) -> String {
 }
 
 /// The parts of the records that are printed.
-struct Printed {
+struct PrintOptions {
     deep: bool,
     data: Option<Decoder>,
     metadata: bool,
 }
 
-impl Printed {
+impl PrintOptions {
     fn records(
         &self,
         batch: &RecordBatch,
         last: &mut i64,
-        hole: &mut impl FnMut(i64, i64),
+        gap: &mut impl FnMut(i64, i64),
         output: &mut Output,
     ) -> Result<(), JavaException> {
         for record in batch.records().map_err(|error| invalid(&error))? {
             let record = record.map_err(|error| invalid(&error))?;
             let offset = record.offset.get();
             if offset != *last + 1 {
-                hole(*last, offset);
+                gap(*last, offset);
             }
             *last = offset;
             let mut line = String::new();

@@ -6,7 +6,7 @@ use cli::kafka_scripts::{Output, hash_map_order};
 
 type Pairs = Vec<(i64, i64)>;
 
-/// The findings for each file, keyed by its absolute path, in the order in which the files were
+/// The mismatches for each file, keyed by its absolute path, in the order in which the files were
 /// read.
 #[derive(Debug)]
 struct ByFile<T>(Vec<(String, T)>);
@@ -28,7 +28,7 @@ impl<T: Default> ByFile<T> {
     }
 }
 
-/// All findings.
+/// All mismatches.
 #[derive(Debug, Default)]
 pub(super) struct Mismatches {
     /// Offsets in an index that differ from the log, each with the offset found in the log.
@@ -42,7 +42,7 @@ pub(super) struct Mismatches {
     /// instead.
     missing: ByFile<Pairs>,
     /// Offsets that are not consecutive.
-    holes: ByFile<BTreeMap<i64, i64>>,
+    gaps: ByFile<BTreeMap<i64, i64>>,
 }
 
 impl Mismatches {
@@ -62,11 +62,11 @@ impl Mismatches {
         self.missing.of(file).push((indexed, found));
     }
 
-    pub(super) fn hole(&mut self, file: &str, from: i64, to: i64) {
-        self.holes.of(file).insert(from, to);
+    pub(super) fn gap(&mut self, file: &str, from: i64, to: i64) {
+        self.gaps.of(file).insert(from, to);
     }
 
-    /// Prints all findings to standard error.
+    /// Prints all mismatches to standard error.
     pub(super) fn print(self, output: &mut Output) {
         // Kafka prints these in reverse order.
         let index = self.index.0.into_iter();
@@ -92,9 +92,9 @@ impl Mismatches {
         print_section(output, self.missing.0, missing, |indexed, found| {
             format!("Indexed offset: {indexed}, found log offset: {found}")
         });
-        let holes = self.holes.0.into_iter();
-        let holes = holes.map(|(file, found)| (file, found.into_iter().collect()));
-        print_section(output, holes.collect(), "Non-consecutive offsets in ", |from, to| {
+        let gaps = self.gaps.0.into_iter();
+        let gaps = gaps.map(|(file, found)| (file, found.into_iter().collect()));
+        print_section(output, gaps.collect(), "Non-consecutive offsets in ", |from, to| {
             format!("  {from} is followed by {to}")
         });
     }

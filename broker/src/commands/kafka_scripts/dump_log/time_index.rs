@@ -81,7 +81,7 @@ fn compare(
         return Ok(());
     }
     let max_timestamp = match &batch {
-        Some(Framed::Present { batch, .. }) => batch.header().max_timestamp.get(),
+        Some(Framed::Current { batch, .. }) => batch.header().max_timestamp.get(),
         _ => timestamp,
     };
     if max_timestamp != timestamp {

@@ -35,7 +35,7 @@ pub(super) struct FormatOptions {
     pub(super) release: Release,
 }
 
-fn runtime(message: String) -> JavaException {
+fn runtime_exception(message: String) -> JavaException {
     JavaException::new("java.lang.RuntimeException", message)
 }
 
@@ -51,7 +51,7 @@ fn all(config: &BrokerConfig) -> Vec<PathBuf> {
 /// Returns the identity of a dir, or `None` if it is not formatted.
 fn identity(dir: &Path) -> Result<Option<Identity>, JavaException> {
     let path = dir.join(FILE_NAME);
-    let to_failure = |error: String| runtime(format!("{}: {error}", path.display()));
+    let to_failure = |error: String| runtime_exception(format!("{}: {error}", path.display()));
     match std::fs::read(&path) {
         Ok(bytes) => {
             Identity::parse(&bytes).map(Some).map_err(|error| to_failure(error.to_string()))
@@ -88,7 +88,7 @@ pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, JavaException> {
             Some(_) => {}
         }
     }
-    report.identity = first.map(|identity| shown(&identity));
+    report.identity = first.map(|identity| display_identity(&identity));
     Ok(report)
 }
 
@@ -99,13 +99,13 @@ fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(),
         return Ok(());
     }
     let path = dir.join(FILE_NAME);
-    Err(runtime(format!(
+    Err(runtime_exception(format!(
         "Stored node id {stored} doesn't match previous node id {wanted} in {}. If you moved your data, make sure your configured node id matches. If you intend to create a new node, you should remove all data in your data directories.",
         path.display()
     )))
 }
 
-fn shown(identity: &Identity) -> String {
+fn display_identity(identity: &Identity) -> String {
     let cluster = identity.cluster_id.as_ref().map(|id| format!("cluster.id={id}, "));
     let directory = identity.directory_id.map(|id| format!("directory.id={id}, "));
     format!(
@@ -124,11 +124,11 @@ pub(super) fn format(
 ) -> Result<(), JavaException> {
     let cluster_id = ClusterId::new(&wanted.cluster_id)
         .ok_or_else(|| terse(format!("Invalid cluster id: {:?}", wanted.cluster_id)))?;
-    let mut open = Vec::new();
+    let mut unformatted = Vec::new();
     let mut formatted = Vec::new();
     for dir in all(config) {
         match identity(&dir)? {
-            None => open.push(dir),
+            None => unformatted.push(dir),
             Some(found) => {
                 check_cluster(&dir, &found, &cluster_id)?;
                 check_node(&dir, &found, config)?;
@@ -138,7 +138,7 @@ pub(super) fn format(
     }
     // The metadata dir comes last, as in Kafka.
     let metadata = &config.cluster.metadata_log_dir;
-    open.sort_by_key(|dir| dir == metadata);
+    unformatted.sort_by_key(|dir| dir == metadata);
     formatted.sort_by_key(|dir| dir == metadata);
     if let Some(dir) = formatted.first().filter(|_| !wanted.skips_formatted) {
         return Err(terse(format!(
@@ -146,12 +146,12 @@ pub(super) fn format(
             dir.display()
         )));
     }
-    if open.is_empty() {
+    if unformatted.is_empty() {
         output.line("All of the log directories are already formatted.");
         return Ok(());
     }
     output.line(bootstrap(wanted));
-    for dir in &open {
+    for dir in &unformatted {
         let is_dynamic = !matches!(wanted.initial, None | Some(InitialControllers::Others));
         let kind = match (dir == metadata, is_dynamic) {
             (false, _) => "data",
@@ -167,9 +167,9 @@ pub(super) fn format(
         let is_metadata = dir == metadata;
         let node_id = config.cluster.node_id;
         let initial = wanted.initial.as_ref().filter(|_| is_metadata);
-        make(dir, node_id, &cluster_id, initial)?;
+        format_dir(dir, node_id, &cluster_id, initial)?;
         if is_metadata {
-            wanted.bootstrap.write(dir).map_err(|error| runtime(error.to_string()))?;
+            wanted.bootstrap.write(dir).map_err(|error| runtime_exception(error.to_string()))?;
         }
     }
     Ok(())
@@ -180,14 +180,14 @@ fn check_cluster(dir: &Path, found: &Identity, wanted: &ClusterId) -> Result<(),
         return Ok(());
     };
     let path = dir.join(FILE_NAME);
-    Err(runtime(format!(
+    Err(runtime_exception(format!(
         "Invalid cluster.id in: {}. Expected {wanted}, but read {stored}",
         path.display()
     )))
 }
 
 /// Formats a dir in the same way as a broker does when it starts with an empty dir.
-fn make(
+fn format_dir(
     dir: &Path,
     node_id: NodeId,
     cluster_id: &ClusterId,
@@ -207,7 +207,7 @@ fn make(
     };
     LogDir::open(&AnyDisk::OS, dir, &owner)
         .map(drop)
-        .map_err(|error| runtime(error.to_string()))?;
+        .map_err(|error| runtime_exception(error.to_string()))?;
     match initial {
         Some(initial) => set_initial_controllers(dir, initial)
             .map_err(|error| JavaException::new("java.io.IOException", error.to_string())),

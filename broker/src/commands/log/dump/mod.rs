@@ -101,11 +101,11 @@ impl Dump {
             return self.file(path, content, printer);
         }
         let kind = DirKind::of(path)?;
-        for inside in list(path)? {
-            match Content::of(&inside) {
-                Some(content) if inside.is_file() => self.file(&inside, content, printer)?,
-                _ if kind == DirKind::LogDir && partition_name(&inside).is_some() => {
-                    self.path(&inside, printer)?;
+        for entry in list(path)? {
+            match Content::of(&entry) {
+                Some(content) if entry.is_file() => self.file(&entry, content, printer)?,
+                _ if kind == DirKind::LogDir && partition_name(&entry).is_some() => {
+                    self.path(&entry, printer)?;
                 }
                 _ => {}
             }

@@ -18,7 +18,7 @@ pub(super) struct FirstOffset {
 
 /// Returns the problem with the checkpoint, if there is one. The checkpoint is read after the log,
 /// because a broker writes a new epoch to it after appending the epoch's first records, and seconds
-/// later if the journal has taken them.
+/// later if they were written to the journal.
 pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
     let path = dir.join(FILE_NAME);
     let may_lag = has_journal(&dir.join(".."));

@@ -80,11 +80,11 @@ fn structure<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
 fn entries<E: Entry>(
     index: &Entries<E>,
     path: &Path,
-    wrong: impl Fn(&E) -> Option<String>,
+    mismatch: impl Fn(&E) -> Option<String>,
 ) -> Option<Problem> {
     let mut found = index.entries.iter().enumerate();
-    let (number, what) = found.find_map(|(number, entry)| Some((number, wrong(entry)?)))?;
-    let others = index.entries.iter().skip(number + 1).filter(|entry| wrong(entry).is_some());
+    let (number, what) = found.find_map(|(number, entry)| Some((number, mismatch(entry)?)))?;
+    let others = index.entries.iter().skip(number + 1).filter(|entry| mismatch(entry).is_some());
     let more = match others.count() {
         0 => String::new(),
         count => format!(" (and {count} more)"),

@@ -11,9 +11,9 @@ use super::segment::check_file;
 use crate::commands::log::files::Content;
 
 /// Returns the problems found in these files.
-pub(super) fn verify(inside: &[PathBuf]) -> io::Result<Vec<Problem>> {
+pub(super) fn verify(entries: &[PathBuf]) -> io::Result<Vec<Problem>> {
     let mut problems = Vec::new();
-    for path in inside {
+    for path in entries {
         let problem = match Content::of(path) {
             Some(Content::Identity) => check_file(path, Identity::parse)?,
             Some(Content::Checkpoint(_)) => check_file(path, offsets::parse)?,

@@ -49,7 +49,7 @@ impl Verify {
             dirs.extend(partitions(path, &mut report)?);
         }
         let mut progress = Progress::over(&dirs);
-        let mut unread = Ok(());
+        let mut read_result = Ok(());
         for dir in &dirs {
             match partition::verify(dir, &mut progress) {
                 Ok(Some(partition)) => report.partitions.push(partition),
@@ -57,13 +57,13 @@ impl Verify {
                 Ok(None) => {}
                 // Continue with the other directories: on a failing disk, their results matter all
                 // the more.
-                Err(error) => unread = unread.and(Err(cannot_read(dir, &error))),
+                Err(error) => read_result = read_result.and(Err(cannot_read(dir, &error))),
             }
         }
         drop(progress);
         report.print(out, self.output)?;
         match report.problems() {
-            0 => unread,
+            0 => read_result,
             1 => Err(Failure::failed("1 problem was found")),
             count => Err(Failure::failed(format!("{count} problems were found"))),
         }
@@ -82,7 +82,7 @@ fn partitions(path: &Path, report: &mut Report) -> Result<Vec<PathBuf>, Failure>
     if DirKind::of(path)? == DirKind::Partition {
         return Ok(vec![path.to_owned()]);
     }
-    let inside = list(path)?;
-    report.problems.extend(log_dir::verify(&inside).map_err(|e| cannot_read(path, &e))?);
-    Ok(inside.into_iter().filter(|path| partition_name(path).is_some() && path.is_dir()).collect())
+    let entries = list(path)?;
+    report.problems.extend(log_dir::verify(&entries).map_err(|e| cannot_read(path, &e))?);
+    Ok(entries.into_iter().filter(|path| partition_name(path).is_some() && path.is_dir()).collect())
 }

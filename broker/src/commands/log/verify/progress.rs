@@ -55,6 +55,6 @@ fn now() -> Instant {
 }
 
 fn size(dir: &Path) -> u64 {
-    let inside = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    inside.filter_map(|entry| entry.metadata().ok()).map(|info| info.len()).sum()
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.metadata().ok()).map(|info| info.len()).sum()
 }

@@ -65,12 +65,12 @@ pub(super) fn scan(
     let dir = path.parent().unwrap_or(path);
     let mut retries = if newest { RETRIES } else { 0 };
     while let Some(segment_item) = file.next()? {
-        let place = match &segment_item {
+        let damaged_at = match &segment_item {
             ScanItem::Batch { position, batch } => batch.verify_crc().err().map(|_| *position),
             ScanItem::Damage { position, .. } => Some(*position),
             ScanItem::Zeros { .. } => None,
         };
-        if let Some(position) = place.filter(|_| retries > 0) {
+        if let Some(position) = damaged_at.filter(|_| retries > 0) {
             retries -= 1;
             pause(PAUSE);
             file.rewind(position);
@@ -102,8 +102,8 @@ impl Scan {
     fn batch(&mut self, path: &Path, base: Offset, position: u64, batch: &RecordBatch) {
         let header = batch.header();
         let problems = [order(header, base, self.state), content(batch, &mut self.records)];
-        let placed = |what| Problem::of(path, what).at(position).offset(header.base_offset);
-        self.problems.extend(problems.into_iter().flatten().map(placed));
+        let to_problem = |what| Problem::of(path, what).at(position).offset(header.base_offset);
+        self.problems.extend(problems.into_iter().flatten().map(to_problem));
         if self.state.epoch != Some(header.partition_leader_epoch) {
             let epoch = header.partition_leader_epoch;
             let offset = header.base_offset;

@@ -1,5 +1,5 @@
-//! `sapwood cluster cordon` and `uncordon`: close a broker or some of its log directories to new
-//! replicas, and open them again (KIP-1066).
+//! `sapwood cluster cordon` and `uncordon`: stop the placement of new replicas on a broker or some
+//! of its log directories, and allow it again (KIP-1066).
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -85,14 +85,14 @@ pub(super) async fn changed_list(
         }
     }
     let before = placement::settings(admin, id).await?.remove(KEY).unwrap_or_default();
-    let stays = |path: &&str| {
+    let is_cordoned = |path: &&str| {
         if log_dirs.iter().any(|named| is_same(path, named)) {
             cordons
         } else {
             covers(&before, path)
         }
     };
-    Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(stays).collect::<Vec<_>>().join(","))
+    Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(is_cordoned).collect::<Vec<_>>().join(","))
 }
 
 /// Sets a broker's `cordoned.log.dirs`. If the broker is up, waits briefly until it has applied the

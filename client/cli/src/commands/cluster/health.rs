@@ -46,17 +46,19 @@ impl Health {
         if self.watch.is_on() {
             let check = async |out: &mut (dyn Write + Send)| {
                 let (_, failed) = self.check(&mut cluster, out).await?;
-                let is_enough = self.exit_when_healthy && failed == 0;
-                Ok(if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+                let is_done = self.exit_when_healthy && failed == 0;
+                Ok(if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             };
             return self.watch.repeat(out, check).await;
         }
         match self.check(&mut cluster, out).await? {
             (_, 0) => Ok(()),
-            (of, failed) => {
+            (total, failed) => {
                 let what = match self.can_stop {
                     Some(id) => format!("broker {id} cannot be stopped safely"),
-                    None => format!("the cluster is not healthy: {failed} of {of} checks failed"),
+                    None => {
+                        format!("the cluster is not healthy: {failed} of {total} checks failed")
+                    }
                 };
                 Err(Failure::unhealthy(what))
             }

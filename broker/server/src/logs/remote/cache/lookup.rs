@@ -103,7 +103,8 @@ impl Lookup<'_> {
         &mut self,
         name: &RemoteSegmentName,
     ) -> Result<Arc<RemoteSegmentIndex>, NotRead> {
-        self.take_index(name, Priority::Awaited).ok_or_else(|| self.wait_for(Key::new(name, None)))
+        self.index_or_request(name, Priority::Awaited)
+            .ok_or_else(|| self.wait_for(Key::new(name, None)))
     }
 
     /// Asks for the chunks after the one that a plan reads, as far as the window allows.
@@ -136,7 +137,7 @@ impl Lookup<'_> {
                 break;
             }
             if name.remote_segment.bytes > chunk_bytes && !self.has_whole(&name) {
-                self.take_index(&name, Priority::Ahead);
+                self.index_or_request(&name, Priority::Ahead);
             }
             distance += name.remote_segment.bytes;
         }
@@ -159,7 +160,7 @@ impl Lookup<'_> {
             }
             _ => {}
         }
-        let Some(index) = self.take_index(name, priority) else { return index_key };
+        let Some(index) = self.index_or_request(name, priority) else { return index_key };
         let mut positions = index.range(at, self.window.chunk_bytes);
         positions.end = positions.end.min(limit.unwrap_or(u64::MAX));
         let extent = Extent::between(&name.remote_segment, &index, positions);
@@ -172,7 +173,7 @@ impl Lookup<'_> {
     }
 
     /// Returns the index of a remote segment if it is loaded, and otherwise asks for it.
-    fn take_index(
+    fn index_or_request(
         &mut self,
         name: &RemoteSegmentName,
         priority: Priority,

@@ -70,36 +70,36 @@ impl Streams {
     pub(super) fn record_read(
         &mut self,
         tenant: &Tenant,
-        of: Key,
+        key: Key,
         from: Offset,
         now: Instant,
     ) -> StreamActivity {
         let streams = self.0.entry(tenant.clone()).or_default();
         let new = Stream { from, sequential_bytes: 0, is_sequential: false, used_at: now };
-        let (next, stream) = take(streams, of, from).unwrap_or((from, new));
+        let (next, stream) = take(streams, key, from).unwrap_or((from, new));
         if streams.len() < STREAMS_MAX {
-            streams.insert((of, next), Stream { used_at: now, ..stream });
+            streams.insert((key, next), Stream { used_at: now, ..stream });
         }
         StreamActivity { sequential_bytes: stream.sequential_bytes, streams: streams.len() }
     }
 
     /// Records that a stream has read these offsets. Only new ones enlarge its window.
-    pub(super) fn advance(&mut self, tenant: &Tenant, of: Key, read: Range<Offset>, bytes: usize) {
+    pub(super) fn advance(&mut self, tenant: &Tenant, key: Key, read: Range<Offset>, bytes: usize) {
         let Some(streams) = self.0.get_mut(tenant) else { return };
-        let Some((next, mut stream)) = take(streams, of, read.start) else { return };
+        let Some((next, mut stream)) = take(streams, key, read.start) else { return };
         if read.end > next {
             let new = (read.end.get() - next.get()) as f64;
             let new_bytes = bytes as f64 * new / (read.end.get() - read.start.get()) as f64;
             stream.is_sequential = stream.sequential_bytes > 0;
             stream.sequential_bytes = stream.sequential_bytes.saturating_add(new_bytes as usize);
         }
-        streams.insert((of, next.max(read.end)), Stream { from: read.start, ..stream });
+        streams.insert((key, next.max(read.end)), Stream { from: read.start, ..stream });
     }
 
     /// Ends a stream whose read at `from` has reached the local start.
-    pub(super) fn end(&mut self, tenant: &Tenant, of: Key, from: Offset) {
+    pub(super) fn end(&mut self, tenant: &Tenant, key: Key, from: Offset) {
         if let Some(streams) = self.0.get_mut(tenant) {
-            take(streams, of, from);
+            take(streams, key, from);
         }
     }
 
@@ -116,12 +116,12 @@ impl Streams {
 }
 
 /// Removes the stream that a read at `from` continues. Returns it after the end of its last read.
-fn take(streams: &mut ByPosition, of: Key, from: Offset) -> Option<(Offset, Stream)> {
-    let (&(partition, next), stream) = streams.range((of, from)..).next()?;
-    if partition != of || stream.from > from {
+fn take(streams: &mut ByPosition, key: Key, from: Offset) -> Option<(Offset, Stream)> {
+    let (&(partition, next), stream) = streams.range((key, from)..).next()?;
+    if partition != key || stream.from > from {
         return None;
     }
-    Some((next, streams.remove(&(of, next))?))
+    Some((next, streams.remove(&(key, next))?))
 }
 
 impl StreamActivity {
@@ -149,9 +149,9 @@ mod tests {
     /// Reads ten offsets with a mebibyte, and returns the window of that read.
     fn read(streams: &mut Streams, user: &str, partition: i32, from: i64) -> Window {
         let tenant = Tenant::Principal(user.into());
-        let of = (TopicId::ZERO, PartitionIndex(partition));
-        let activity = streams.record_read(&tenant, of, Offset(from), Instant::default());
-        streams.advance(&tenant, of, Offset(from)..Offset(from + 10), MIB);
+        let key = (TopicId::ZERO, PartitionIndex(partition));
+        let activity = streams.record_read(&tenant, key, Offset(from), Instant::default());
+        streams.advance(&tenant, key, Offset(from)..Offset(from + 10), MIB);
         activity.window(SHARE, MIB)
     }
 

@@ -269,8 +269,10 @@ impl Partitions {
 
         let position = match state.position {
             // The cached position is invalid in a compacted log, whose batches move.
-            Some((place, position)) if place == (epoch, from) && !upload.is_compacted => position,
-            // An error is ignored here, because the upload's read meets it too, and reports it.
+            Some((cached_for, position)) if cached_for == (epoch, from) && !upload.is_compacted => {
+                position
+            }
+            // An error is ignored here, because the upload's read gets it too, and reports it.
             _ => uploaded_prefix.position().unwrap_or(0),
         };
         let first_seen = match first_seen {

@@ -40,7 +40,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The damage that waits for its report or its repair.
 #[derive(Debug, Default)]
 pub(super) struct Repairs {
-    /// The offsets that it has yet to report.
+    /// The damaged offsets that this broker has yet to report.
     pub(super) found: Mutex<RemoteOffsetRanges>,
     /// The partitions with damage in the metadata.
     wanted: Queue,

@@ -29,7 +29,8 @@ pub struct Apply {
     diff: Diff,
 }
 
-/// The maximum number of deleted topics whose sizes and groups are shown before the question.
+/// The maximum number of deleted topics whose sizes and groups are shown before the confirmation
+/// prompt.
 const DESCRIBED_MAX: usize = 20;
 
 impl Apply {
@@ -94,7 +95,7 @@ impl Apply {
     }
 }
 
-/// Returns the part of the question that warns about deleted topics, if there are any.
+/// Returns the part of the confirmation prompt that warns about deleted topics, if there are any.
 fn losses(steps: &[Step]) -> String {
     let deleted =
         |step: &Step| if let Step::DeleteTopics(topics) = step { topics.len() } else { 0 };

@@ -48,7 +48,9 @@ impl<'a> Executor<'a> {
                 })?;
                 admin.validate_partitions(topic, *to).await?;
             }
-            Step::Replicas { topic, to, .. } => self.replicate(topic, *to, true).await?,
+            Step::Replicas { topic, to, .. } => {
+                self.set_replication_factor(topic, *to, true).await?
+            }
             Step::Configure(resource, edits) => {
                 admin.alter_configs(resource, &changes(edits), true).await?
             }
@@ -84,9 +86,9 @@ impl<'a> Executor<'a> {
             return Ok(());
         }
         let name = Some("no-such-cluster".into());
-        let nothing =
+        let unmatched_filter =
             AclFilter { resource: Some(ResourceType::Cluster), name, ..AclFilter::default() };
-        let Err(error) = self.admin.delete_acls(&[nothing]).await else { return Ok(()) };
+        let Err(error) = self.admin.delete_acls(&[unmatched_filter]).await else { return Ok(()) };
         match error.code() {
             Some(ErrorCode::SecurityDisabled) if !has_acls => Ok(()),
             Some(ErrorCode::SecurityDisabled) => Err(Failure::failed("cannot create ACLs")
@@ -106,7 +108,9 @@ impl<'a> Executor<'a> {
         let admin = self.admin;
         match step {
             Step::Partitions { topic, to, .. } => self.grow(topic, *to).await?,
-            Step::Replicas { topic, to, .. } => self.replicate(topic, *to, false).await?,
+            Step::Replicas { topic, to, .. } => {
+                self.set_replication_factor(topic, *to, false).await?
+            }
             Step::Configure(resource, edits) => {
                 self.await_in_sync(resource, edits).await?;
                 admin.alter_configs(resource, &changes(edits), false).await?;
@@ -151,7 +155,12 @@ impl<'a> Executor<'a> {
         cluster.retrying(check).await
     }
 
-    async fn replicate(&self, topic: &TopicName, to: i16, dry_run: bool) -> Result<(), Failure> {
+    async fn set_replication_factor(
+        &self,
+        topic: &TopicName,
+        to: i16,
+        dry_run: bool,
+    ) -> Result<(), Failure> {
         replicas::replicate(
             self.admin,
             std::slice::from_ref(topic),

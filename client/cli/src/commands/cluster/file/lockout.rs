@@ -129,7 +129,7 @@ impl Caller {
                 _ => {}
             }
         }
-        if let Some(acl) = self.loss_of_brokers(&before, &after) {
+        if let Some(acl) = self.broker_lockout(&before, &after) {
             let why = format!("the plan changes \"{}\" for {}", describe_acl(acl), acl.principal);
             return Err(Failure::usage("the brokers could lose the permission to replicate")
                 .because(why)
@@ -138,7 +138,7 @@ impl Caller {
         if self.principal.as_ref().is_some_and(|principal| self.super_users.contains(principal)) {
             return Ok(());
         }
-        let Some(why) = self.loss(&before, &after) else { return Ok(()) };
+        let Some(why) = self.caller_lockout(&before, &after) else { return Ok(()) };
         let caller = self.principal.as_deref().unwrap_or("the user who runs this command");
         Err(Failure::usage(format!("{caller} could lose the permission to change ACLs")).because(why).advise(
             "allow this user to Alter the cluster in the file, or use --allow-lockout if that is not needed",
@@ -147,7 +147,7 @@ impl Caller {
 
     /// Returns a changed ACL that takes ClusterAction away from a principal that is not a super
     /// user.
-    fn loss_of_brokers<'a>(
+    fn broker_lockout<'a>(
         &self,
         before: &BTreeSet<&'a Acl>,
         after: &BTreeSet<&'a Acl>,
@@ -168,7 +168,7 @@ impl Caller {
     }
 
     /// Returns the change of the cluster's ACLs that endangers the caller, if there is one.
-    fn loss(&self, before: &BTreeSet<&Acl>, after: &BTreeSet<&Acl>) -> Option<String> {
+    fn caller_lockout(&self, before: &BTreeSet<&Acl>, after: &BTreeSet<&Acl>) -> Option<String> {
         let applies = |acl: &Acl, permission: Permission, operations: &[Operation]| {
             let is_own = self.principal.as_ref().is_none_or(|own| *own == acl.principal);
             (is_own || acl.principal == ANY_USER)

@@ -63,8 +63,8 @@ fn topic((name, topic): (&TopicName, &Topic)) -> Option<Value> {
 /// Returns the settings of a resource, or `None` if it has none to export.
 fn config(resource: &Resource, values: &Values) -> Option<Value> {
     let mut config = Map::new();
-    // Tools throttle single brokers. A throttle for all brokers is the operator's own, but a pause
-    // never lasts.
+    // Tools throttle single brokers. A throttle for all brokers was set by the operator and is
+    // exported, but a pause is always temporary.
     let is_for_all = *resource == Resource::Broker(None);
     let is_permanent =
         |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
