@@ -19,29 +19,29 @@ pub(crate) fn record(missing: MissingPermission) {
     latest.push(missing);
 }
 
-/// Returns the command that grants the permission for whose lack `error` was returned.
+/// Returns the command that grants the missing permission that caused `error`.
 pub(crate) fn advice(error: &Error) -> Option<String> {
     let Error::Refused { doing, code, message } = error else { return None };
     // A setting of a group needs a permission on another resource, which only the message names.
     let needed = message.as_ref().and_then(|message| message.rsplit_once(" on topic "));
     if let Some(topic) = needed.and_then(|(_, rest)| rest.strip_suffix('.')) {
-        return grant(*code, &format!("use topic \"{topic}\""));
+        return acl_advice(*code, &format!("use topic \"{topic}\""));
     }
-    grant(*code, doing)
+    acl_advice(*code, doing)
 }
 
 /// Like [`advice`], for a request that the schema registry has denied with this message.
 pub(crate) fn registry_advice(message: &str) -> Option<String> {
     if message.ends_with("It needs an ACL for the cluster") {
-        return grant(ErrorCode::ClusterAuthorizationFailed, "");
+        return acl_advice(ErrorCode::ClusterAuthorizationFailed, "");
     }
     let (_, quoted) = message.rsplit_once("It needs an ACL for the topic '")?;
     let topic = quoted.strip_suffix('\'')?;
-    grant(ErrorCode::TopicAuthorizationFailed, &format!("use topic \"{topic}\""))
+    acl_advice(ErrorCode::TopicAuthorizationFailed, &format!("use topic \"{topic}\""))
 }
 
 /// Returns the advice for an error with this code. `doing` may name the resource.
-fn grant(code: ErrorCode, doing: &str) -> Option<String> {
+fn acl_advice(code: ErrorCode, doing: &str) -> Option<String> {
     let (resource, flag, noun) = match code {
         ErrorCode::TopicAuthorizationFailed => (ResourceType::Topic, "--topic", "topic"),
         ErrorCode::GroupAuthorizationFailed => (ResourceType::Group, "--group", "group"),

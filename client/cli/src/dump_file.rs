@@ -10,7 +10,7 @@ use protocol::ids::PartitionIndex;
 /// The first bytes of a file. The last one is the version of the format.
 const MAGIC: [u8; 8] = *b"SAPDUMP1";
 /// The length of a frame's tag, length and checksum.
-const HEAD_LEN: usize = 12;
+const FRAME_HEADER_LEN: usize = 12;
 /// The tags of the frames that hold no records.
 const START: i32 = -1;
 const END: i32 = -2;
@@ -88,8 +88,8 @@ impl<W: Write> DumpWriter<W> {
 
     fn frame(&mut self, tag: i32, payload: &[u8]) -> io::Result<()> {
         let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
-        let head = [tag.to_be_bytes(), length.to_be_bytes()].concat();
-        [&head, &checksum(&head, payload)[..], payload]
+        let frame_header = [tag.to_be_bytes(), length.to_be_bytes()].concat();
+        [&frame_header, &checksum(&frame_header, payload)[..], payload]
             .iter()
             .try_for_each(|part| self.out.write_all(part))
     }
@@ -111,14 +111,14 @@ impl<R: Read> DumpReader<R> {
             .filter(|count| tag == START && *count > 0);
         reader.partitions =
             count.ok_or_else(|| reader.damage("the number of partitions is missing"))?;
-        reader.position += (HEAD_LEN + payload.len()) as u64;
+        reader.position += (FRAME_HEADER_LEN + payload.len()) as u64;
         Ok(reader)
     }
 
     /// Returns the next records, or `None` at the end of a complete dump.
     pub(crate) fn next_chunk(&mut self) -> Result<Option<Chunk>, Damage> {
         let (tag, payload) = self.frame()?;
-        let bytes = HEAD_LEN + payload.len();
+        let bytes = FRAME_HEADER_LEN + payload.len();
         if tag == END {
             if *payload != self.records.to_be_bytes() {
                 return Err(self.damage("the dump was written with another number of records"));
@@ -141,8 +141,8 @@ impl<R: Read> DumpReader<R> {
 
     fn frame(&mut self) -> Result<(i32, Bytes), Damage> {
         const TRUNCATED: &str = "the file is truncated, or the length of this frame is damaged";
-        let head = self.take(HEAD_LEN)?;
-        let &[tag, length, sum] = head.as_chunks::<4>().0 else {
+        let frame_header = self.take(FRAME_HEADER_LEN)?;
+        let &[tag, length, sum] = frame_header.as_chunks::<4>().0 else {
             return Err(self.damage(TRUNCATED));
         };
         let length = u32::from_be_bytes(length) as usize;
@@ -153,7 +153,7 @@ impl<R: Read> DumpReader<R> {
         if payload.len() < length {
             return Err(self.damage(TRUNCATED));
         }
-        if checksum(&head[..8], &payload) != sum {
+        if checksum(&frame_header[..8], &payload) != sum {
             return Err(self.damage("the checksum of this frame is wrong"));
         }
         Ok((i32::from_be_bytes(tag), payload.into()))

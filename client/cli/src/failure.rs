@@ -83,7 +83,7 @@ impl Failure {
     pub(super) fn incomplete(cause: impl Into<Self>) -> Self {
         let mut failure: Self = cause.into();
         failure.advice.get_or_insert_with(|| "`sapwood cluster health` shows the problems".into());
-        failure.so("the output is incomplete")
+        failure.context("the output is incomplete")
     }
 
     /// Creates a failure for output that lacks the end offset of a partition.
@@ -124,7 +124,7 @@ impl Failure {
     }
 
     /// Turns this failure into the cause of another one.
-    pub fn so(self, what: impl Into<String>) -> Self {
+    pub fn context(self, what: impl Into<String>) -> Self {
         let cause = match &self.why {
             Some(why) => format!("{}: {why}", self.what),
             None => self.what,
@@ -245,7 +245,7 @@ impl Outcome {
     }
 
     /// Returns the known items of a list, and adds a failure if there may be more.
-    pub(super) fn known<T>(&mut self, list: PartialList<T>) -> Vec<T> {
+    pub(super) fn record_partial<T>(&mut self, list: PartialList<T>) -> Vec<T> {
         if let Some(error) = list.error {
             self.failed(Failure::incomplete(error));
         }

@@ -62,18 +62,22 @@ pub fn run(commands: Commands) -> ExitCode {
 
 /// Runs an operation on its own runtime, with standard output for text. Prints a failure to
 /// standard error.
-pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>) -> ExitCode {
-    perform_raw(async |out| act(&mut output::Escaping(out)).await)
+pub fn perform(
+    operation: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>,
+) -> ExitCode {
+    perform_raw(async |out| operation(&mut output::Escaping(out)).await)
 }
 
 /// Like [`perform`], but passes all bytes to standard output unchanged.
-fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>) -> ExitCode {
+fn perform_raw(
+    operation: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Failure>,
+) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return report(&Failure::other("start", &error)),
     };
     let mut out = io::BufWriter::with_capacity(64 << 10, io::stdout());
-    let done = block_on(&runtime, act(&mut out));
+    let done = block_on(&runtime, operation(&mut out));
     let done = done.and_then(|()| out.flush().map_err(Failure::from));
     shut_down(runtime);
     match done {
@@ -90,9 +94,9 @@ fn perform_raw(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
 ///
 /// tokio's own `block_on` is compiled three times for each future, and a command's future takes
 /// about 100 KB. Boxing the future avoids that, which makes the program two megabytes smaller.
-pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
-    let act: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(act);
-    runtime.block_on(act)
+pub fn block_on<T>(runtime: &Runtime, operation: impl Future<Output = T>) -> T {
+    let operation: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(operation);
+    runtime.block_on(operation)
 }
 
 /// Ends a runtime without waiting long for a thread that may still be reading standard input.

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use client::consumer::{Consumer, Record};
 
 /// Moves the position back to the first of these records in each partition.
-pub(super) fn put_back<'a>(
+pub(super) fn seek_back<'a>(
     consumer: &mut Consumer,
     unprinted: impl IntoIterator<Item = &'a Record>,
 ) {

@@ -106,8 +106,8 @@ fn value(yaml: Yaml) -> Result<Value, String> {
 /// Parses a number that is not an `i64`. Returns `None` for values that JSON cannot represent, such
 /// as infinity.
 fn number(text: &str) -> Option<Number> {
-    let whole = text.parse::<u64>().ok().map(Number::from);
-    whole.or_else(|| Number::from_f64(text.parse().ok()?))
+    let integer = text.parse::<u64>().ok().map(Number::from);
+    integer.or_else(|| Number::from_f64(text.parse().ok()?))
 }
 
 fn key(yaml: Yaml) -> Result<String, String> {
@@ -184,9 +184,9 @@ fn is_plain(text: &str) -> bool {
     let begins = text
         .trim_start_matches('-')
         .starts_with(|c: char| c.is_ascii_alphanumeric() || "/_".contains(c));
-    let is_harmless = |c: char| c.is_ascii_alphanumeric() || "/_-.:+@=() ".contains(c);
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "/_-.:+@=() ".contains(c);
     begins
-        && text.chars().all(is_harmless)
+        && text.chars().all(is_safe)
         && !text.contains(": ")
         && !text.ends_with([':', ' '])
         && !text.starts_with("--")
@@ -204,8 +204,8 @@ fn is_keyword(text: &str) -> bool {
 /// digit separators.
 fn looks_like_a_number(text: &str) -> bool {
     let text = text.trim_start_matches('-');
-    let based = ["0x", "0o", "0b"].iter().find_map(|base| text.strip_prefix(base));
-    based.is_some_and(|digits| digits.chars().all(|c| c.is_ascii_hexdigit()))
+    let without_radix = ["0x", "0o", "0b"].iter().find_map(|base| text.strip_prefix(base));
+    without_radix.is_some_and(|digits| digits.chars().all(|c| c.is_ascii_hexdigit()))
         || text.split([':', '-', '_']).all(|part| part.parse::<f64>().is_ok())
 }
 

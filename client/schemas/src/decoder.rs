@@ -71,16 +71,16 @@ pub struct Decoder {
     failure: Option<Arc<RegistryError>>,
 }
 
-/// An id, and the place where it occurs. Each context has its own ids, so the subject of that place
-/// decides on its schema.
+/// An id, with the topic and the part of the record in which it occurs. Each context has its own
+/// ids, so their subject determines the schema.
 type Lookup = (SchemaId, TopicName, Part);
 
 #[derive(Clone, Debug)]
 enum Cached {
-    /// The schema, which the subject of this place has.
+    /// The schema, which is registered under the subject of this topic and part.
     Known(Arc<Schema>),
     /// The schema, which only other subjects have.
-    Foreign(Arc<Schema>),
+    OfOtherSubject(Arc<Schema>),
     /// The registry has it, but it cannot be parsed, for this reason.
     Invalid(String),
     /// The registry refused to show it or one of its imports, at this time and for this reason.
@@ -176,8 +176,8 @@ impl Decoder {
         })
     }
 
-    /// Returns the reason why a key or value that names a schema cannot be decoded. A filter that
-    /// looks at it cannot say that it does not match.
+    /// Returns the reason why a key or value that names a schema cannot be decoded. A filter cannot
+    /// rule out a match in such a part.
     pub fn why_undecoded(&self, part: Part, record: &Record) -> Option<String> {
         if let Some(decoded) = self.decode(part, record) {
             return decoded.err();
@@ -185,9 +185,11 @@ impl Decoder {
         let (id, payload) = part.unframe(record)?;
         let may_be_long = part.may_be_long(record);
         match self.cache.get(&(id.clone(), record.partition.topic.clone(), part)) {
-            Some(Cached::Foreign(schema)) if schema.decode(&payload.concat()).is_ok() => Some(
-                format!("its eight bytes may be a number, or have schema {id} of another subject"),
-            ),
+            Some(Cached::OfOtherSubject(schema)) if schema.decode(&payload.concat()).is_ok() => {
+                Some(format!(
+                    "its eight bytes may be a number, or have schema {id} of another subject"
+                ))
+            }
             _ if may_be_long => None,
             Some(Cached::Unknown(_)) => Some(format!("the registry has no schema {id}")),
             Some(_) => None,
@@ -217,10 +219,10 @@ impl Decoder {
     fn decode(&self, part: Part, record: &Record) -> Option<Result<Decoded, String>> {
         let (id, payload) = part.unframe(record)?;
         match self.cache.get(&(id.clone(), record.partition.topic.clone(), part))? {
-            // A long between 2^24 and 2^56 looks like an id and three bytes. Only the place's own
-            // subject is evidence that it is one.
-            Cached::Foreign(_) | Cached::Denied(..) if part.may_be_long(record) => None,
-            Cached::Known(schema) | Cached::Foreign(schema) => {
+            // A long between 2^24 and 2^56 looks like an id and three bytes. Only a schema under
+            // the topic's own subject shows that it is an id.
+            Cached::OfOtherSubject(_) | Cached::Denied(..) if part.may_be_long(record) => None,
+            Cached::Known(schema) | Cached::OfOtherSubject(schema) => {
                 let value = schema.decode(&payload.concat());
                 Some(value.map(|value| Decoded { value, format: schema.format(), id }))
             }
@@ -240,7 +242,7 @@ impl Decoder {
             let Some((id, _)) = part.unframe(record) else { continue };
             let lookup = (id, record.partition.topic.clone(), part);
             let is_missing = match self.cache.get(&lookup) {
-                Some(Cached::Known(_) | Cached::Foreign(_) | Cached::Invalid(_)) => false,
+                Some(Cached::Known(_) | Cached::OfOtherSubject(_) | Cached::Invalid(_)) => false,
                 Some(Cached::Unknown(at) | Cached::Denied(at, _)) => at.elapsed() >= RETRY_INTERVAL,
                 None => true,
             };
@@ -273,7 +275,7 @@ impl Decoder {
         };
         Ok(match tokio::task::spawn_blocking(parse).await {
             Ok(Ok(schema)) if is_own => Cached::Known(Arc::new(schema)),
-            Ok(Ok(schema)) => Cached::Foreign(Arc::new(schema)),
+            Ok(Ok(schema)) => Cached::OfOtherSubject(Arc::new(schema)),
             Ok(Err(invalid)) => Cached::Invalid(invalid.to_string()),
             Err(panic) => Cached::Invalid(panic.to_string()),
         })

@@ -7,7 +7,7 @@ use similar::{ChangeTag, TextDiff};
 
 use crate::model::Format;
 
-/// The time after which the search for the shortest difference settles for a longer one.
+/// The time after which the search for the shortest difference returns a longer one.
 const SEARCH_TIME: Duration = Duration::from_millis(200);
 
 /// A line of either version.

@@ -53,7 +53,7 @@ pub struct Source {
     pub text: Arc<str>,
     /// Its direct and indirect references, each once, and after those that it refers to.
     pub imports: Vec<Import>,
-    /// True if a registry has accepted it before. Faults that do not affect its data, such as an
+    /// True if a registry has accepted it before. Errors that do not affect its data, such as an
     /// invalid default, are then ignored.
     pub is_stored: bool,
 }
@@ -110,9 +110,9 @@ pub enum Policy {
 pub struct Incompatibility {
     /// Confluent's name for it, such as `READER_FIELD_MISSING_DEFAULT_VALUE`.
     pub kind: &'static str,
-    /// The place in the schema, in Confluent's notation for the format.
+    /// The location in the schema, in Confluent's notation for the format.
     pub path: String,
-    /// A sentence that names the field, the fault and the remedy. `{reader}` and `{writer}` stand
+    /// A sentence that names the field, the problem and the remedy. `{reader}` and `{writer}` stand
     /// for "new" and "old", in either order.
     pub description: String,
 }

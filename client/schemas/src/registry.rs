@@ -265,7 +265,7 @@ async fn ask_server(
             base.origin().ascii_serialization()
         ))
     };
-    let broken = |error: reqwest::Error| {
+    let transport_error = |error: reqwest::Error| {
         let error = error.without_url();
         let causes =
             std::iter::successors(Some(&error as &dyn std::error::Error), |cause| cause.source());
@@ -275,9 +275,9 @@ async fn ask_server(
     let url = format!("{}{}", base.as_str().trim_end_matches('/'), call.target);
     let request =
         client.request(method, url).header(ACCEPT, MEDIA_TYPE).header(CONTENT_TYPE, MEDIA_TYPE);
-    let mut response = request.body(call.body).send().await.map_err(broken)?;
+    let mut response = request.body(call.body).send().await.map_err(transport_error)?;
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(broken)? {
+    while let Some(chunk) = response.chunk().await.map_err(transport_error)? {
         if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
             return Err(failed(&format_args!(
                 "the response has more than {RESPONSE_BYTES_MAX} bytes"

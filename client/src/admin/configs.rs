@@ -138,9 +138,9 @@ impl Admin {
         let is_broker = |resource: &&Resource| {
             matches!(resource, Resource::Broker(Some(_)) | Resource::BrokerLogger(_))
         };
-        let anywhere: Vec<&Resource> = resources.iter().filter(|r| !is_broker(r)).collect();
-        for some in anywhere.chunks(DESCRIBED_MAX) {
-            each.extend(describe(&self.cluster.any().await?, some, false).await?);
+        let on_any_broker: Vec<&Resource> = resources.iter().filter(|r| !is_broker(r)).collect();
+        for chunk in on_any_broker.chunks(DESCRIBED_MAX) {
+            each.extend(describe(&self.cluster.any().await?, chunk, false).await?);
         }
         for resource in resources.iter().filter(is_broker) {
             let connection = self.connection_for(resource).await?;
@@ -194,7 +194,7 @@ impl Admin {
         changes: &[(String, ConfigChange)],
         validate_only: bool,
     ) -> Result<(), Error> {
-        let request = alteration(std::slice::from_ref(resource), changes, validate_only);
+        let request = alter_request(std::slice::from_ref(resource), changes, validate_only);
         let request = &request;
         let send = |connection: Connection| async move {
             let response = connection.call(request).await?;
@@ -225,7 +225,7 @@ impl Admin {
         changes: &[(String, ConfigChange)],
         validate_only: bool,
     ) -> Result<Vec<Result<(), Error>>, Error> {
-        let request = &alteration(resources, changes, validate_only);
+        let request = &alter_request(resources, changes, validate_only);
         let response = self
             .on_controller(|connection: Connection| async move { connection.call(request).await })
             .await?;
@@ -306,7 +306,7 @@ fn synonym(synonym: &DescribeConfigsSynonym) -> ConfigSynonym {
     }
 }
 
-fn alteration(
+fn alter_request(
     resources: &[Resource],
     changes: &[(String, ConfigChange)],
     validate_only: bool,

@@ -113,8 +113,8 @@ pub struct GroupMember {
 }
 
 impl Admin {
-    /// Lists the groups of all coordinators. Fails if one has no broker, and the user may describe
-    /// their topic.
+    /// Lists the groups of all coordinators. Fails if a partition of `__consumer_offsets` has no
+    /// leader, provided that the user may describe that topic.
     #[boxed]
     pub async fn list_groups(&self) -> Result<Vec<ListedGroup>, Error> {
         self.known_groups().await?.complete()
@@ -262,8 +262,8 @@ async fn describe_consumers(
     };
     let Some(found) = response.groups.first() else { return Ok(None) };
     // Brokers that support the protocol but have it disabled answer UNSUPPORTED_VERSION.
-    let nowhere = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
-    if nowhere.iter().any(|code| code.code() == found.error_code) {
+    let absent_codes = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
+    if absent_codes.iter().any(|code| code.code() == found.error_code) {
         return Ok(None);
     }
     let doing = || format!("describe group \"{group}\"");

@@ -56,9 +56,9 @@ impl Admin {
             return Ok(BTreeMap::new());
         }
         let mut ids = BTreeMap::new();
-        for some in Vec::from_iter(producers).chunks(PRODUCERS_PER_REQUEST) {
+        for chunk in Vec::from_iter(producers).chunks(PRODUCERS_PER_REQUEST) {
             let filter =
-                TransactionFilter { producers: some.into(), ..TransactionFilter::default() };
+                TransactionFilter { producers: chunk.into(), ..TransactionFilter::default() };
             let listed = self.known_transactions(&filter).await?.complete()?;
             ids.extend(listed.into_iter().map(|listed| (listed.producer, listed.id)));
         }
@@ -74,19 +74,19 @@ impl Admin {
         ids: &BTreeMap<ProducerId, String>,
     ) -> Result<Vec<OpenTransaction>, Error> {
         let transactional_ids: Vec<&str> = ids.values().map(String::as_str).collect();
-        let mut awaited: BTreeSet<(ProducerId, TopicPartition)> = BTreeSet::new();
+        let mut tracked: BTreeSet<(ProducerId, TopicPartition)> = BTreeSet::new();
         let described = self.describe_transactions(&transactional_ids).await;
         for (producer, (_, described)) in ids.keys().zip(described) {
             match described {
                 Ok(known) => {
-                    awaited.extend(known.partitions.into_iter().map(|of| (*producer, of)));
+                    tracked.extend(known.partitions.into_iter().map(|of| (*producer, of)));
                 }
                 Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => {}
                 Err(error) => return Err(error),
             }
         }
         let hangs =
-            |one: &OpenTransaction| !awaited.contains(&(one.producer.id, one.partition.clone()));
+            |one: &OpenTransaction| !tracked.contains(&(one.producer.id, one.partition.clone()));
         Ok(open.into_iter().filter(hangs).collect())
     }
 }

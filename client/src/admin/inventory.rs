@@ -100,8 +100,8 @@ impl BrokerInventory {
 
     /// Returns its state and its free space for new replicas.
     pub fn broker(&self, id: NodeId) -> Broker {
-        let open = self.dirs.iter().filter(|dir| !dir.is_cordoned);
-        let headroom = open.map(|dir| self.headroom(dir)).sum();
+        let uncordoned = self.dirs.iter().filter(|dir| !dir.is_cordoned);
+        let headroom = uncordoned.map(|dir| self.headroom(dir)).sum();
         let state = match headroom {
             // Metadata responses still list a broker that has just failed.
             _ if self.dirs.is_empty() => State::Down,
@@ -120,8 +120,9 @@ impl BrokerInventory {
     /// Returns the directories that take part in balancing, with the replicas that `is_included`
     /// accepts.
     pub fn disks(&self, is_included: impl Fn(&TopicPartition) -> bool) -> Vec<Disk> {
-        let open = self.dirs.iter().filter(|dir| !dir.is_cordoned && dir.total_bytes.is_some());
-        open.map(|dir| self.disk(dir, &is_included)).collect()
+        let uncordoned =
+            self.dirs.iter().filter(|dir| !dir.is_cordoned && dir.total_bytes.is_some());
+        uncordoned.map(|dir| self.disk(dir, &is_included)).collect()
     }
 
     /// Plans the moves that empty the directories that `is_draining` accepts. Replicas that are
@@ -133,21 +134,22 @@ impl BrokerInventory {
         &self,
         is_draining: impl Fn(&str) -> bool,
     ) -> Result<Vec<DiskMove>, TopicPartition> {
-        let (leaving, staying): (Vec<_>, Vec<_>) =
+        let (draining, remaining): (Vec<_>, Vec<_>) =
             self.dirs.iter().partition(|dir| is_draining(&dir.path));
-        let arriving = staying.iter().flat_map(|dir| &dir.partitions).filter(|one| one.is_future);
-        let arriving: BTreeSet<_> = arriving.map(|one| &one.partition).collect();
-        let leaving = leaving.into_iter().map(|dir| self.disk(dir, |one| !arriving.contains(one)));
+        let incoming = remaining.iter().flat_map(|dir| &dir.partitions).filter(|one| one.is_future);
+        let incoming: BTreeSet<_> = incoming.map(|one| &one.partition).collect();
+        let draining =
+            draining.into_iter().map(|dir| self.disk(dir, |one| !incoming.contains(one)));
         let mut others = self.disks(|_| true);
         others.retain(|disk| !is_draining(&disk.path));
-        drain_disks(&leaving.collect::<Vec<_>>(), &others)
+        drain_disks(&draining.collect::<Vec<_>>(), &others)
     }
 
     fn disk(&self, dir: &LogDir, is_included: impl Fn(&TopicPartition) -> bool) -> Disk {
-        let here =
+        let current =
             dir.partitions.iter().filter(|one| !one.is_future && is_included(&one.partition));
         let replicas =
-            here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
+            current.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
         let capacity = dir.total_bytes.unwrap_or(0).unsigned_abs();
         let headroom = self.headroom(dir).unwrap_or(0);
         Disk { path: dir.path.clone(), capacity, headroom, replicas: replicas.collect() }

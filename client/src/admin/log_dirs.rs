@@ -103,8 +103,8 @@ impl Admin {
     ) -> Result<BTreeMap<TopicPartition, i64>, Error> {
         let dirs = self.log_dirs_with(broker, partitions).await?;
         let dirs = dirs.into_iter().filter_map(|(_, dir)| dir.ok());
-        let here = dirs.flat_map(|dir| dir.partitions).filter(|replica| !replica.is_future);
-        Ok(here.map(|replica| (replica.partition, replica.size_bytes)).collect())
+        let current = dirs.flat_map(|dir| dir.partitions).filter(|replica| !replica.is_future);
+        Ok(current.map(|replica| (replica.partition, replica.size_bytes)).collect())
     }
 
     /// Describes one broker's log directories by path, limited to these partitions.

@@ -106,8 +106,8 @@ impl Admin {
     ) -> Result<PartitionResults<Vec<ActiveProducer>>, Error> {
         let connection = self.cluster.node(broker, ConnectionType::Ordinary).await?;
         let mut results = PartitionResults::new();
-        for some in partitions.chunks(PARTITIONS_MAX) {
-            let response = connection.call(&request(some)).await?;
+        for chunk in partitions.chunks(PARTITIONS_MAX) {
+            let response = connection.call(&request(chunk)).await?;
             for topic in &response.topics {
                 let Ok(name) = TopicName::new(&topic.name) else { continue };
                 results.extend(topic.partitions.iter().map(|partition| {

@@ -2,7 +2,7 @@
 
 use protocol::ids::{NodeId, Offset, TimestampMs};
 use protocol::messages::add_raft_voter_request::Listener as VoterListener;
-use protocol::messages::describe_quorum_request::{PartitionData as Asked, TopicData};
+use protocol::messages::describe_quorum_request::{PartitionData as RequestPartition, TopicData};
 use protocol::messages::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState};
 use protocol::messages::{AddRaftVoterRequest, DescribeQuorumRequest, RemoveRaftVoterRequest};
 use uuid::Uuid;
@@ -50,7 +50,7 @@ impl Admin {
     /// Asks the active controller for the state of the metadata log.
     #[boxed]
     pub async fn quorum(&self) -> Result<Quorum, Error> {
-        let partition = Asked::default().with_partition_index(0);
+        let partition = RequestPartition::default().with_partition_index(0);
         let topic = TopicData::default()
             .with_topic_name(text(METADATA_TOPIC).into())
             .with_partitions(vec![partition]);
@@ -59,10 +59,10 @@ impl Admin {
             let response = connection.call(request).await?;
             let doing = || "describe the metadata quorum".to_owned();
             Error::check(response.error_code, response.error_message.as_deref(), doing)?;
-            let nothing =
+            let missing =
                 || Error::Invalid("the response does not contain the metadata partition".into());
             let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-            let partition = partitions.next().ok_or_else(nothing)?;
+            let partition = partitions.next().ok_or_else(missing)?;
             Error::check(partition.error_code, partition.error_message.as_deref(), doing)?;
             Ok(quorum(partition, &response.nodes))
         })

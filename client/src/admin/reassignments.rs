@@ -66,12 +66,12 @@ impl Admin {
     ) -> Result<ItemResults<TopicPartition, ()>, Error> {
         let mut each = Vec::with_capacity(targets.len());
         for targets in targets.chunks(PARTITIONS_MAX) {
-            each.extend(self.reassign_some(targets, factor).await?);
+            each.extend(self.reassign_chunk(targets, factor).await?);
         }
         Ok(each)
     }
 
-    async fn reassign_some(
+    async fn reassign_chunk(
         &self,
         targets: &[(TopicPartition, Target)],
         factor: ReplicationFactor,
@@ -122,12 +122,12 @@ impl Admin {
             Error::check(response.error_code, response.error_message.as_deref(), doing)?;
             let partitions = response.topics.iter().flat_map(|topic| {
                 topic.partitions.iter().filter_map(|partition| {
-                    let under_way = Reassignment {
+                    let reassignment = Reassignment {
                         replicas: node_ids(&partition.replicas),
                         adding: node_ids(&partition.adding_replicas),
                         removing: node_ids(&partition.removing_replicas),
                     };
-                    Some((named(&topic.name, partition.partition_index)?, under_way))
+                    Some((named(&topic.name, partition.partition_index)?, reassignment))
                 })
             });
             Ok(partitions.collect())

@@ -108,7 +108,7 @@ impl Admin {
         let request = &request;
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            redirected(response.topics.iter().map(|topic| topic.error_code))?;
+            check_is_controller(response.topics.iter().map(|topic| topic.error_code))?;
             Ok(response.topics.iter().map(created).collect())
         })
         .await
@@ -145,7 +145,7 @@ impl Admin {
                 _ => request.clone().with_topic_names(names()),
             };
             let response = connection.call(&request).await?;
-            redirected(response.responses.iter().map(|topic| topic.error_code))?;
+            check_is_controller(response.responses.iter().map(|topic| topic.error_code))?;
             let each = response.responses.iter().map(|topic| {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str()).to_owned();
                 let message = topic.error_message.as_deref();
@@ -215,7 +215,7 @@ impl Admin {
 }
 
 /// Returns an error if the broker is not the controller.
-fn redirected(mut codes: impl Iterator<Item = i16>) -> Result<(), Error> {
+fn check_is_controller(mut codes: impl Iterator<Item = i16>) -> Result<(), Error> {
     let not_controller = ErrorCode::NotController;
     if codes.any(|code| code == not_controller.code()) {
         Err(Error::refused("change the topics", not_controller, None))

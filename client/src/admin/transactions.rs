@@ -132,9 +132,9 @@ impl Admin {
                 id,
                 |coordinator, connection| async move {
                     let response = connection.call(request).await?;
-                    let nothing =
+                    let missing =
                         || Error::refused(doing(), ErrorCode::TransactionalIdNotFound, None);
-                    let state = response.transaction_states.first().ok_or_else(nothing)?;
+                    let state = response.transaction_states.first().ok_or_else(missing)?;
                     Error::check(state.error_code, None, doing)?;
                     Ok(description(state, coordinator))
                 },

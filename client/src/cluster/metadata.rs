@@ -94,17 +94,17 @@ impl Cluster {
         self.refresh_known_and(Vec::new()).await;
     }
 
-    /// Like `refresh_known`, but also requests the `lost` topics. A topic can drop out of the view
-    /// while it is being recreated.
+    /// Like `refresh_known`, but also requests the `missing` topics. A topic can drop out of the
+    /// view while it is being recreated.
     #[boxed]
-    pub(crate) async fn refresh_known_and(&self, lost: Vec<TopicName>) {
-        let mut known = lost;
+    pub(crate) async fn refresh_known_and(&self, missing: Vec<TopicName>) {
+        let mut known = missing;
         known.extend(self.view().topics.keys().cloned());
         known.sort();
         known.dedup();
         let wanted =
             if known.is_empty() { TopicSelection::Brokers } else { TopicSelection::Topics(known) };
-        if let Err(error) = self.refresh_or_move_on(wanted).await {
+        if let Err(error) = self.refresh_or_switch_broker(wanted).await {
             tracing::debug!(%error, "cannot refresh the metadata; using the cached metadata");
         }
     }
@@ -112,7 +112,7 @@ impl Cluster {
     /// Refreshes the view. If the broker that answers omits itself, the next request goes to
     /// another one, as it does in Kafka's clients. Such a broker is isolated from the controller,
     /// and does not know the new leaders.
-    pub(crate) async fn refresh_or_move_on(
+    pub(crate) async fn refresh_or_switch_broker(
         &self,
         wanted: TopicSelection,
     ) -> Result<Arc<ClusterView>, Error> {

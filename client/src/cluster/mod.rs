@@ -90,7 +90,7 @@ pub struct Cluster {
     shared: Arc<Shared>,
     /// The connections for requests that may wait at the broker. They close with the last handle
     /// that uses them.
-    waiting: Arc<Mutex<Nodes>>,
+    dedicated: Arc<Mutex<Nodes>>,
 }
 
 #[derive(Debug)]
@@ -125,13 +125,13 @@ impl Cluster {
             coordinators: Mutex::default(),
             connecting: Mutex::default(),
         };
-        Self { shared: Arc::new(shared), waiting: Arc::default() }
+        Self { shared: Arc::new(shared), dedicated: Arc::default() }
     }
 
     /// Returns a handle with its own connections for requests that may wait at the broker. It
     /// shares the view and the ordinary connections.
     pub fn with_dedicated_connections(&self) -> Self {
-        Self { shared: Arc::clone(&self.shared), waiting: Arc::default() }
+        Self { shared: Arc::clone(&self.shared), dedicated: Arc::default() }
     }
 
     /// The options that the cluster was created with.
@@ -232,7 +232,7 @@ impl Cluster {
     fn nodes(&self, connection_type: ConnectionType) -> &Mutex<Nodes> {
         match connection_type {
             ConnectionType::Ordinary => &self.shared.nodes,
-            ConnectionType::Fetch | ConnectionType::Group => &self.waiting,
+            ConnectionType::Fetch | ConnectionType::Group => &self.dedicated,
         }
     }
 
@@ -250,7 +250,7 @@ impl Cluster {
                 self.nodes(connection_type).lock().insert(id, connection_type, connection.clone());
                 Ok(connection)
             }
-            Err(error) => Err(self.advertised(id, &broker.address, error)),
+            Err(error) => Err(self.explain_connect_error(id, &broker.address, error)),
         }
     }
 
@@ -285,7 +285,7 @@ impl Cluster {
     /// Explains a connection failure. If the client has never reached an advertised address, and
     /// none is a bootstrap address, the advertised addresses are assumed to be wrong. Otherwise the
     /// broker is down.
-    fn advertised(&self, node: NodeId, advertised: &Address, error: Error) -> Error {
+    fn explain_connect_error(&self, node: NodeId, advertised: &Address, error: Error) -> Error {
         let view = self.view();
         let given = &self.options().bootstrap;
         let bootstrap = {

@@ -186,14 +186,14 @@ async fn separate_group_connections_do_not_block_each_other() {
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
     let one = cluster.with_dedicated_connections();
     let other = cluster.with_dedicated_connections();
-    let mut connection_types = Vec::new();
+    let mut group_connections = Vec::new();
     for member in [&one, &other, &one.clone()] {
-        connection_types
+        group_connections
             .push(member.node(leader, ConnectionType::Group).await.expect("a connection"));
         member.node(leader, ConnectionType::Ordinary).await.expect("the shared connection");
     }
     assert_eq!(connections.load(Ordering::SeqCst), 3, "a shared one, and one for each member");
-    assert!(connection_types.iter().all(|connection_type| connection_type.ended().is_none()));
+    assert!(group_connections.iter().all(|connection| connection.ended().is_none()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -202,12 +202,12 @@ async fn a_caller_that_stops_polling_while_connecting_blocks_no_other() {
     // which held the lock for connecting but was not polled.
     let (cluster, _) = cluster(healthy());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let mut kept = std::pin::pin!(cluster.node(leader, ConnectionType::Fetch));
-    assert!(futures::poll!(&mut kept).is_pending(), "it is connecting");
+    let mut unpolled = std::pin::pin!(cluster.node(leader, ConnectionType::Fetch));
+    assert!(futures::poll!(&mut unpolled).is_pending(), "it is connecting");
     let other =
         tokio::time::timeout(Duration::from_secs(20), cluster.node(leader, ConnectionType::Group));
     assert!(other.await.expect("the other caller is not blocked").is_ok());
-    assert!(kept.await.is_ok());
+    assert!(unpolled.await.is_ok());
 }
 
 #[tokio::test(start_paused = true)]
@@ -235,7 +235,7 @@ async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
     cluster.bootstrap().await.expect("the broker answers");
     let refused =
         Error::Unreachable { address: here().to_string(), cause: "connection refused".into() };
-    assert!(cluster.advertised(NodeId(1), &here(), refused).is_retriable());
+    assert!(cluster.explain_connect_error(NodeId(1), &here(), refused).is_retriable());
 }
 
 #[tokio::test(start_paused = true)]
@@ -275,8 +275,8 @@ async fn an_unreachable_cluster_is_reported_with_all_addresses() {
     let elsewhere = Address::new("elsewhere", 1);
     let options = Network::default().options(vec![nowhere(), elsewhere]);
     let error = Cluster::connect(options).await.expect_err("nothing listens there");
-    let said = error.to_string();
-    assert!(said.contains("nowhere:9092") && said.contains("elsewhere:1"), "{said}");
+    let message = error.to_string();
+    assert!(message.contains("nowhere:9092") && message.contains("elsewhere:1"), "{message}");
 }
 
 #[test]

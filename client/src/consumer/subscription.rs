@@ -129,7 +129,7 @@ impl Consumer {
         }
         let wanted = self.subscribed.wanted().unwrap_or_else(|| self.assigned_topics());
         let cluster = self.cluster.clone();
-        let fetch = |wanted| async move { cluster.refresh_or_move_on(wanted).await };
+        let fetch = |wanted| async move { cluster.refresh_or_switch_broker(wanted).await };
         let view = match self.pending.view.resolve(wanted, fetch).await {
             Ok(view) => view,
             Err(error) if error.is_retriable() && !joins => {

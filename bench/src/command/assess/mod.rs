@@ -150,7 +150,7 @@ async fn assess_all(
 /// symptom.
 fn unfinished(cluster: &str, failure: Failure) -> Failure {
     match failure.exit() {
-        Exit::Unreachable => failure.so(format!("{cluster} went down or stopped responding")),
+        Exit::Unreachable => failure.context(format!("{cluster} went down or stopped responding")),
         _ => failure,
     }
 }

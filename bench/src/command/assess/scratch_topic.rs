@@ -80,7 +80,9 @@ impl ScratchTopic {
         let Self { name, flags, .. } = self;
         let minutes = RETENTION.as_secs() / 60;
         cause
-            .so(format!("topic \"{name}\" remains, and its records expire in {minutes} minutes"))
+            .context(format!(
+                "topic \"{name}\" remains, and its records expire in {minutes} minutes"
+            ))
             .advise(format!("sapwood topic delete {name} --purge {flags}"))
     }
 }

@@ -31,7 +31,7 @@ impl RestoreVolume {
         let key = later.key();
         // If all volumes are lost again, the pods must not create an empty cluster.
         self.cluster.view().await.map_err(|failure| {
-            failure.so(format!("cluster {id} was restored earlier, but does not respond")).advise(format!(
+            failure.context(format!("cluster {id} was restored earlier, but does not respond")).advise(format!(
                 "start its other brokers. If all volumes are lost, set restore.backup={key}; to restore the same backup again, set \
                  another restore.clusterId"
             ))

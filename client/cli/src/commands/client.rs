@@ -93,7 +93,7 @@ pub(super) async fn clients(
     topic: Option<&str>,
     outcome: &mut Outcome,
 ) -> Result<Vec<ClientActivity>, Failure> {
-    let reports = outcome.known(admin.ask_all(&ListClients {}, "list the clients").await?);
+    let reports = outcome.record_partial(admin.ask_all(&ListClients {}, "list the clients").await?);
     Ok(merge_clients(reports.into_iter().map(|(_, client)| client), topic))
 }
 
@@ -131,12 +131,12 @@ pub(super) fn listing(clients: &[ClientActivity]) -> Listing {
             Cell::bytes(Some(activity.bytes().1)),
             activity.requests.into(),
             activity.connections.into(),
-            Cell::span(Some(activity.idle_ms)),
-            Cell::span(Some(activity.throttled_ms).filter(|ms| *ms > 0)),
+            Cell::duration(Some(activity.idle_ms)),
+            Cell::duration(Some(activity.throttled_ms).filter(|ms| *ms > 0)),
             activity.acks.map(acks_name).into(),
             Cell::shown(topics, shown),
             error.into(),
-            Cell::span(activity.last_write_ms),
+            Cell::duration(activity.last_write_ms),
             Cell::bytes(Some(activity.held_bytes())),
             memory_usage(activity),
         ]);

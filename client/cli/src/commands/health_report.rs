@@ -31,14 +31,18 @@ pub(super) const SEE_HEALTH: &str = "`sapwood cluster health` checks each broker
 pub(super) async fn health_report(admin: &Admin) -> HealthReport {
     let snapshot = match timeout(SNAPSHOT_TIMEOUT, Box::pin(ClusterSnapshot::of(admin))).await {
         Ok(Ok(snapshot)) => snapshot,
-        Ok(Err(error)) => return only(failure(&error)),
+        Ok(Err(error)) => return single_finding(failure(&error)),
         Err(_) => {
-            return only(finding(Severity::Error, "the cluster does not respond", SEE_DOCTOR));
+            return single_finding(finding(
+                Severity::Error,
+                "the cluster does not respond",
+                SEE_DOCTOR,
+            ));
         }
     };
-    let pipelines = Collected::ask(admin, snapshot.responding().map(|broker| broker.id));
+    let pipelines = PipelineReports::ask(admin, snapshot.responding().map(|broker| broker.id));
     let (of_cluster, pipelines) = tokio::join!(of_cluster(admin, &snapshot), pipelines);
-    let pipelines = pipelines.within(&snapshot);
+    let pipelines = pipelines.with_unreachable(&snapshot);
     let mut findings = Vec::from_iter(of_cluster.into_iter().chain(pipelines.silent_broker()));
     findings.extend(
         Problem::merged(&pipelines.facts.problems()).into_iter().map(|(_, finding)| finding),
@@ -53,7 +57,7 @@ pub(super) async fn health_report(admin: &Admin) -> HealthReport {
 
 /// The responses of the brokers to a request for their facts about pipelines.
 #[derive(Debug)]
-pub(super) struct Collected {
+pub(super) struct PipelineReports {
     pub(super) facts: PipelineFacts,
     /// True if a broker does not know the request.
     is_unsupported: bool,
@@ -61,7 +65,7 @@ pub(super) struct Collected {
     silent: Option<NodeId>,
 }
 
-impl Collected {
+impl PipelineReports {
     /// Asks these brokers, and waits a few seconds at most.
     pub(super) async fn ask(admin: &Admin, brokers: impl Iterator<Item = NodeId>) -> Self {
         Self::ask_with(admin, brokers, &DescribePipelines::default()).await
@@ -92,7 +96,7 @@ impl Collected {
     }
 
     /// Records the live brokers that were not asked, because they are unreachable.
-    pub(super) fn within(mut self, snapshot: &ClusterSnapshot) -> Self {
+    pub(super) fn with_unreachable(mut self, snapshot: &ClusterSnapshot) -> Self {
         self.facts.are_complete &= snapshot.unreachable.is_empty();
         self
     }
@@ -149,7 +153,7 @@ async fn of_partitions(admin: &Admin, snapshot: &ClusterSnapshot) -> Option<Find
     Some(finding(severity, &format!("{statement}: {}", check.problems.join(", ")), SEE_DOCTOR))
 }
 
-fn only(finding: Finding) -> HealthReport {
+fn single_finding(finding: Finding) -> HealthReport {
     HealthReport { findings: vec![finding], summary: String::new() }
 }
 

@@ -155,7 +155,7 @@ async fn cluster(parsed: &Parsed, output: &mut Output) -> Result<(), JavaExcepti
         }
         Some(API_VERSIONS) => {
             client.reach_wrapped("listNodes", output).await?;
-            let brokers = broker_api_versions::of_each(&client).await;
+            let brokers = broker_api_versions::versions_by_broker(&client).await;
             for line in brokers.map_err(JavaException::wrapped)?.iter() {
                 output.line(line);
             }

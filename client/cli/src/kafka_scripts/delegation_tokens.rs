@@ -215,8 +215,8 @@ fn long(parsed: &Parsed, option: Opt) -> Result<i64, JavaException> {
 }
 
 fn secret(hmac: &str) -> Result<Vec<u8>, JavaException> {
-    let garbled = |_| JavaException::illegal_argument("Input byte array has incorrect ending byte");
-    STANDARD.decode(hmac).map_err(garbled)
+    let invalid = |_| JavaException::illegal_argument("Input byte array has incorrect ending byte");
+    STANDARD.decode(hmac).map_err(invalid)
 }
 
 fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, JavaException> {

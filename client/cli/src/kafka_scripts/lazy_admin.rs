@@ -43,7 +43,7 @@ impl LazyAdmin {
     /// Creates a client from these settings. The bootstrap servers of the command line override
     /// those in the file.
     pub fn new(bootstrap: Option<&str>, config: &Properties) -> Result<Self, JavaException> {
-        Self::to(EndpointType::Brokers, bootstrap, config)
+        Self::for_endpoint_type(EndpointType::Brokers, bootstrap, config)
     }
 
     /// Creates a client for brokers or for controllers, depending on the arguments.
@@ -53,24 +53,25 @@ impl LazyAdmin {
         config: &Properties,
     ) -> Result<Self, JavaException> {
         match controllers {
-            Some(_) => Self::to(EndpointType::Controllers, controllers, config),
+            Some(_) => Self::for_endpoint_type(EndpointType::Controllers, controllers, config),
             None => Self::new(servers, config),
         }
     }
 
-    fn to(
+    fn for_endpoint_type(
         endpoint_type: EndpointType,
         bootstrap: Option<&str>,
         config: &Properties,
     ) -> Result<Self, JavaException> {
-        let known = settings(Kind::Cluster, config)?;
-        let servers = bootstrap.or_else(|| known.get("bootstrap.servers")).unwrap_or_default();
+        let client_settings = settings(Kind::Cluster, config)?;
+        let servers =
+            bootstrap.or_else(|| client_settings.get("bootstrap.servers")).unwrap_or_default();
         let mut options =
             ClusterOptions { endpoint_type, ..ClusterOptions::new(addresses(servers)?) };
         options.operation_timeout = API_TIMEOUT;
         options.connection.request_timeout = REQUEST_TIMEOUT;
         options.connection.client_id = protocol::StrBytes::from_static_str(CLIENT_ID);
-        known.apply_to_cluster(&mut options).map_err(exception)?;
+        client_settings.apply_to_cluster(&mut options).map_err(exception)?;
         let connection = &mut options.connection;
         connection.connect_timeout = connection.request_timeout.min(connection.connect_timeout);
         let api_timeout = options.operation_timeout;
@@ -118,7 +119,7 @@ impl LazyAdmin {
                 has_warned = true;
             }
             if !attempts.again().await {
-                return Err(unassigned(call));
+                return Err(node_assignment_timeout(call));
             }
         }
     }
@@ -144,7 +145,7 @@ impl LazyAdmin {
 }
 
 /// Creates the exception that Kafka's admin client throws when the cluster is unreachable.
-pub(super) fn unassigned(call: &str) -> JavaException {
+pub(super) fn node_assignment_timeout(call: &str) -> JavaException {
     let message = format!("Timed out waiting for a node assignment. Call: {call}");
     JavaException::kafka("TimeoutException", message)
 }

@@ -104,7 +104,7 @@ async fn elect(args: &[String], output: &mut Output) -> Result<(), Stop> {
     };
     match results.await {
         Ok(each) => Ok(print_results(election, each, output)?),
-        Err(exception) => Err(unanswered(exception, output).into()),
+        Err(exception) => Err(request_failure(exception, output).into()),
     }
 }
 
@@ -119,14 +119,14 @@ fn check(parsed: &Parsed) -> Result<(), Stop> {
         return Err(failed(format!("Missing required option(s): {}", missing.join(", "))).into());
     }
     parsed.forbid(ADMIN_CONFIG, &[COMMAND_CONFIG])?;
-    let ways = [TOPIC, ALL_TOPIC_PARTITIONS, PATH_TO_JSON_FILE];
-    let message = match (parsed.count(&ways), parsed.has(TOPIC), parsed.has(PARTITION)) {
+    let selectors = [TOPIC, ALL_TOPIC_PARTITIONS, PATH_TO_JSON_FILE];
+    let message = match (parsed.count(&selectors), parsed.has(TOPIC), parsed.has(PARTITION)) {
         (1, true, false) => "Missing required option(s): partition".to_owned(),
         (1, false, true) => "Option partition is only allowed if topic is used".to_owned(),
         (1, ..) => return Ok(()),
         _ => {
-            let ways = ways.map(|option| option.name).join(", ");
-            format!("One and only one of the following options is required: {ways}")
+            let selectors = selectors.map(|option| option.name).join(", ");
+            format!("One and only one of the following options is required: {selectors}")
         }
     };
     Err(failed(message).into())
@@ -155,20 +155,20 @@ fn partitions(parsed: &Parsed) -> Result<Option<Vec<TopicPartition>>, JavaExcept
 }
 
 fn listed(text: &str) -> Result<Vec<TopicPartition>, JavaException> {
-    let wrong = |what: &str| {
+    let invalid = |what: &str| {
         let message = format!("Replica election data {what}");
         JavaException::new("org.apache.kafka.tools.AdminOperationException", message)
     };
-    let json: Value = serde_json::from_str(text).map_err(|_| wrong("is empty"))?;
+    let json: Value = serde_json::from_str(text).map_err(|_| invalid("is empty"))?;
     let list = json::optional(&json, "partitions").map_err(JavaException::in_runtime)?;
-    let list = list.ok_or_else(|| wrong("is missing \"partitions\" field"))?;
+    let list = list.ok_or_else(|| invalid("is missing \"partitions\" field"))?;
     let partitions = json::array(list).and_then(|list| list.iter().map(json::partition).collect());
     let partitions: Vec<TopicPartition> = partitions.map_err(JavaException::in_runtime)?;
     let repeated = duplicates(&partitions, partition_hash);
     if repeated.is_empty() {
         Ok(partitions)
     } else {
-        Err(wrong(&format!("contains duplicate partitions: [{}]", join(&repeated, ", "))))
+        Err(invalid(&format!("contains duplicate partitions: [{}]", join(&repeated, ", "))))
     }
 }
 
@@ -193,7 +193,7 @@ fn lazy_admin(parsed: &Parsed, output: &mut Output) -> Result<LazyAdmin, JavaExc
 }
 
 /// Converts an exception that failed the whole request, so that there are no per-partition results.
-fn unanswered(exception: JavaException, output: &mut Output) -> JavaException {
+fn request_failure(exception: JavaException, output: &mut Output) -> JavaException {
     let message = match exception.class().rsplit('.').next() {
         Some("TimeoutException") => "Timeout waiting for election results",
         Some("ClusterAuthorizationException") => "Not authorized to perform leader election",
@@ -219,7 +219,7 @@ fn print_results(
     for (id, done) in each {
         match done {
             Ok(()) => elected.push(id),
-            Err(error) if is_needless(&error) => unneeded.push(id),
+            Err(error) if is_not_needed(&error) => unneeded.push(id),
             Err(error) if Election::is_pending(&error) => {
                 output.line(format!(
                     "Leader election ({kind}) is pending for partition {id}: {error}"
@@ -249,6 +249,6 @@ fn print_results(
     }
 }
 
-fn is_needless(error: &Error) -> bool {
+fn is_not_needed(error: &Error) -> bool {
     error.code() == Some(ErrorCode::ElectionNotNeeded)
 }

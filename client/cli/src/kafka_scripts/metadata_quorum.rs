@@ -136,30 +136,31 @@ struct NewVoter {
     endpoints: Vec<(String, String, u16)>,
 }
 
-const NO_CONTROLLER: &str = "Is this a valid controller configuration file?";
+const CONFIG_FILE_HINT: &str = "Is this a valid controller configuration file?";
 
 impl NewVoter {
     fn read(config: &Properties) -> Result<Self, JavaException> {
         let value = |key: &str| config.get(key).map(str::trim).filter(|value| !value.is_empty());
         let needed = |key: &str, why: &str| {
-            value(key).ok_or_else(|| JavaException::terse(format!("{key} {why} {NO_CONTROLLER}")))
+            value(key)
+                .ok_or_else(|| JavaException::terse(format!("{key} {why} {CONFIG_FILE_HINT}")))
         };
         let node = needed("node.id", "not found in configuration file.")?;
         let node: i32 =
             node.parse().map_err(|_| JavaException::terse(format!("invalid node.id={node}")))?;
         if node < 0 {
             return Err(JavaException::terse(format!(
-                "node.id was negative in configuration file. {NO_CONTROLLER}"
+                "node.id was negative in configuration file. {CONFIG_FILE_HINT}"
             )));
         }
         if !value("process.roles").is_some_and(|roles| roles.contains("controller")) {
             let why = "process.roles did not contain 'controller' in configuration file.";
-            return Err(JavaException::terse(format!("{why} {NO_CONTROLLER}")));
+            return Err(JavaException::terse(format!("{why} {CONFIG_FILE_HINT}")));
         }
         let dir = value("metadata.log.dir").or_else(|| value("log.dirs")?.split(',').next());
         let dir = dir.ok_or_else(|| {
             JavaException::terse(format!(
-                "Neither metadata.log.dir nor log.dirs were found. {NO_CONTROLLER}"
+                "Neither metadata.log.dir nor log.dirs were found. {CONFIG_FILE_HINT}"
             ))
         })?;
         let directory = Self::directory(dir.trim())?;
@@ -211,7 +212,7 @@ async fn add(
     output: &mut Output,
 ) -> Result<(), JavaException> {
     let NewVoter { voter, endpoints } = NewVoter::read(config)?;
-    let done = if parsed.has(&DRY_RUN) {
+    let verb = if parsed.has(&DRY_RUN) {
         "DRY RUN of adding"
     } else {
         client.reach_wrapped("addRaftVoter", output).await?;
@@ -228,7 +229,7 @@ async fn add(
     let endpoints = endpoints.collect::<Vec<_>>().join(", ");
     let id = BASE64_URL_SAFE_NO_PAD.encode(voter.directory);
     output.line(format!(
-        "{done} controller {} with directory id {id} and endpoints: {endpoints}",
+        "{verb} controller {} with directory id {id} and endpoints: {endpoints}",
         voter.node
     ));
     Ok(())
@@ -250,7 +251,7 @@ async fn remove(
             "Failed to parse --controller-directory-id: {why}"
         )));
     };
-    let done = if parsed.has(&DRY_RUN) {
+    let verb = if parsed.has(&DRY_RUN) {
         "DRY RUN of removing"
     } else {
         let voter = RaftVoter { node: NodeId(id), directory: its_directory };
@@ -258,7 +259,7 @@ async fn remove(
         client.admin.remove_voter(&voter).await.map_err(JavaException::wrapped)?;
         "Removed"
     };
-    output.line(format!("{done} KRaft controller {id} with directory id {directory}"));
+    output.line(format!("{verb} KRaft controller {id} with directory id {directory}"));
     Ok(())
 }
 

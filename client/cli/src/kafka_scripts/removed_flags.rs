@@ -48,7 +48,7 @@ pub(super) struct Tool<'a> {
     /// The name without the file extension.
     pub(super) script: &'a str,
     /// Returns whether the script has the option with this name.
-    pub(super) knows: &'a dyn Fn(&str) -> bool,
+    pub(super) supports: &'a dyn Fn(&str) -> bool,
 }
 
 /// A removed option on a command line.
@@ -118,7 +118,7 @@ impl Tool<'_> {
     ) -> Option<Found<'a>> {
         let (name, attached) = option(word)?;
         let &(name, status) = REMOVED.iter().find(|(removed, status)| {
-            *removed == name && self.had(*status) && !(self.knows)(name)
+            *removed == name && self.applies(*status) && !(self.supports)(name)
         })?;
         let (value, after) = match (status, attached) {
             (FlagStatus::IgnoredFlag(_), _) => ("", after),
@@ -132,10 +132,10 @@ impl Tool<'_> {
         Some(Found { name, status, value, before, after })
     }
 
-    fn had(&self, status: FlagStatus) -> bool {
+    fn applies(&self, status: FlagStatus) -> bool {
         match status {
-            FlagStatus::Renamed(new) => (self.knows)(new),
-            FlagStatus::Zookeeper(_) => (self.knows)(BOOTSTRAP),
+            FlagStatus::Renamed(new) => (self.supports)(new),
+            FlagStatus::Zookeeper(_) => (self.supports)(BOOTSTRAP),
             FlagStatus::IgnoredFlag(scripts) => scripts.contains(&self.script),
             FlagStatus::IgnoredValue(script) => script == self.script,
         }
@@ -178,7 +178,7 @@ fn at_broker_port(servers: &str) -> String {
 mod tests {
     use super::*;
 
-    const ACLS: Tool<'_> = Tool { script: "kafka-acls", knows: &|name| name == BOOTSTRAP };
+    const ACLS: Tool<'_> = Tool { script: "kafka-acls", supports: &|name| name == BOOTSTRAP };
 
     fn args(line: &str) -> Vec<String> {
         line.split(' ').map(str::to_owned).collect()

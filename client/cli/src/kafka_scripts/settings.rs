@@ -54,18 +54,18 @@ pub(super) fn settings(kind: Kind, config: &Properties) -> Result<Settings, Java
 /// Converts an invalid setting to the exception that Kafka's tools throw.
 pub(super) fn exception(invalid: InvalidSetting) -> JavaException {
     match invalid {
-        InvalidSetting::Value { key, value, cause } => wrong(key, &value, &cause),
+        InvalidSetting::Value { key, value, cause } => invalid_value(key, &value, &cause),
         other => JavaException::new(CONFIG_EXCEPTION, other.to_string()),
     }
 }
 
 /// Returns the exception that Kafka's clients throw for an invalid value.
-fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> JavaException {
-    let why = match wrong {
-        InvalidValue::NotInteger(whole) | InvalidValue::TooLarge(whole) => {
-            format!("Not a number of type {}", java_type(*whole))
+fn invalid_value(key: &str, value: &str, problem: &InvalidValue) -> JavaException {
+    let why = match problem {
+        InvalidValue::NotInteger(integer) | InvalidValue::TooLarge(integer) => {
+            format!("Not a number of type {}", java_type(*integer))
         }
-        InvalidValue::TooSmall(whole) => format!("Value must be at least {}", whole.least),
+        InvalidValue::TooSmall(integer) => format!("Value must be at least {}", integer.least),
         InvalidValue::NotBoolean => "Expected value to be either true or false".into(),
         InvalidValue::NotAChoice(_) if key == "auto.offset.reset" => format!(
             "Invalid value `{value}` for configuration auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format 'by_duration:<PnDTnHnMn.nS.>'."
@@ -83,8 +83,8 @@ fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> JavaException {
     JavaException::new(CONFIG_EXCEPTION, message)
 }
 
-fn java_type(whole: Integer) -> &'static str {
-    match whole.width {
+fn java_type(integer: Integer) -> &'static str {
+    match integer.width {
         Width::Int => "INT",
         Width::Long => "LONG",
     }
@@ -130,15 +130,15 @@ mod tests {
 
     #[test]
     fn unknown_settings_are_ignored() {
-        let odd = [("acks", "many"), ("no.such.key", "1"), ("request.required.acks", "2")];
-        assert_eq!(consumer_options(&properties(&odd)), Ok(ConsumerOptions::default()));
+        let unknown = [("acks", "many"), ("no.such.key", "1"), ("request.required.acks", "2")];
+        assert_eq!(consumer_options(&properties(&unknown)), Ok(ConsumerOptions::default()));
     }
 
     #[test]
     fn explicit_idempotence_requires_acks_of_all_replicas() {
         let acks = ("acks", "1");
-        let given_up = producer_options(&properties(&[acks])).expect("a producer");
-        assert!(!given_up.idempotent);
+        let without_idempotence = producer_options(&properties(&[acks])).expect("a producer");
+        assert!(!without_idempotence.idempotent);
         assert!(producer_options(&properties(&[acks, ("enable.idempotence", "true")])).is_err());
     }
 

@@ -73,7 +73,8 @@ fn connect(server: &str) -> io::Result<TcpStream> {
     for address in server.to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, TIMEOUT) {
             Ok(stream) => return stream.set_read_timeout(Some(TIMEOUT)).map(|()| stream),
-            // A refusal says more than the error for an address family that this machine lacks.
+            // A refused connection is more informative than the error for an address family that
+            // this machine lacks.
             Err(_) if failure.kind() == ErrorKind::ConnectionRefused => {}
             Err(error) => failure = error,
         }

@@ -15,17 +15,17 @@ pub(super) fn abbreviations<'a>(
 ) -> BTreeMap<&'a str, String> {
     let (long, fitting): (Vec<&str>, Vec<&str>) =
         names.iter().partition(|name| text_width(name) > width);
-    let mut tried = Vec::from_iter(fitting.into_iter().map(|name| (name.to_owned(), name)));
+    let mut candidates = Vec::from_iter(fitting.into_iter().map(|name| (name.to_owned(), name)));
     // Names count as alike if they differ only next to the omitted part, where a reader would miss
     // it.
     let ends = long.into_iter().map(|name| (without_middle(name, width * 2 / 3), name));
     for alike in grouped(ends).into_values() {
         match alike[..] {
-            [name] => tried.push((without_middle(name, width), name)),
-            _ => tried.extend(at_difference(&alike, width)),
+            [name] => candidates.push((without_middle(name, width), name)),
+            _ => candidates.extend(at_difference(&alike, width)),
         }
     }
-    let distinct = grouped(tried).into_iter().filter_map(|(short, alike)| match alike[..] {
+    let distinct = grouped(candidates).into_iter().filter_map(|(short, alike)| match alike[..] {
         [name] if name != short => Some((name, short)),
         _ => None,
     });

@@ -38,7 +38,7 @@ impl Cell {
 
     /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for
     /// users.
-    pub fn span(ms: Option<i64>) -> Self {
+    pub fn duration(ms: Option<i64>) -> Self {
         const DAY: i64 = 86_400;
         let show = |seconds: i64| match seconds / DAY {
             ..2 => format!("{:#}", SignedDuration::from_secs(seconds)),
@@ -65,7 +65,7 @@ impl Cell {
 
     /// Sets the tone, for a condition that the text does not reveal. The tones of states are chosen
     /// automatically.
-    pub fn toned(self, tone: Option<Tone>) -> Self {
+    pub fn with_tone(self, tone: Option<Tone>) -> Self {
         Self { tone, ..self }
     }
 
@@ -167,8 +167,8 @@ mod tests {
         assert_eq!(Cell::from(true).text(), "yes");
         assert_eq!(Cell::from(true).csv(), "true");
         assert_eq!(Cell::from(LeaderEpoch::NONE).text(), "-");
-        let span = Cell::span(Some(3_723_900));
-        assert_eq!((span.text().as_str(), span.csv().as_str()), ("1h 2m 3s", "3723900"));
+        let duration = Cell::duration(Some(3_723_900));
+        assert_eq!((duration.text().as_str(), duration.csv().as_str()), ("1h 2m 3s", "3723900"));
         let time = Cell::time(Some(TimestampMs(1_767_225_600_900)));
         assert_eq!(
             (time.text().as_str(), time.csv().as_str()),

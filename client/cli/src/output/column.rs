@@ -6,7 +6,7 @@ use super::terminal_cell::label;
 
 /// A column, with the name of its field. The key is in lower case, with `_` between words.
 ///
-/// If a terminal is too narrow, it loses the minor columns first, then the ordinary ones from the
+/// If a terminal is too narrow, it hides the minor columns first, then the ordinary ones from the
 /// right. It keeps the first column, the essential ones, and those that show a problem.
 #[derive(Clone, Copy, Debug)]
 pub struct Column {

@@ -3,10 +3,10 @@
 /// The spaces between columns.
 pub(super) const GAP: usize = 2;
 
-/// An ordinary column is hidden rather than squeezing others below this width.
-const COMFORTABLE: usize = 30;
-/// A minor column is hidden rather than squeezing others below this width.
-const GENEROUS: usize = 50;
+/// An ordinary column is hidden rather than shrinking others below this width.
+const SHRINK_LIMIT_FOR_ORDINARY: usize = 30;
+/// A minor column is hidden rather than shrinking others below this width.
+const SHRINK_LIMIT_FOR_MINOR: usize = 50;
 
 /// The priority of a column, the highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub(super) enum Rank {
     /// The table is useless without it.
     Essential,
     /// One of its cells shows a problem.
-    Alarming,
+    Problem,
     Ordinary,
     Minor,
     /// None of its cells has a value, so it is shown only if the whole table fits.
@@ -46,9 +46,10 @@ pub(super) fn widths(
     }
     // The narrowest column grows first, and names grow before text that can wrap.
     for _ in total(requirements, &kept, 0)..available_width {
-        let squeezed = kept.iter().filter(|at| widths[**at] < requirements[**at].full);
-        let next = squeezed
-            .min_by_key(|at| (requirements[**at].wraps || widths[**at] >= GENEROUS, widths[**at]));
+        let too_narrow = kept.iter().filter(|at| widths[**at] < requirements[**at].full);
+        let next = too_narrow.min_by_key(|at| {
+            (requirements[**at].wraps || widths[**at] >= SHRINK_LIMIT_FOR_MINOR, widths[**at])
+        });
         let Some(at) = next else { break };
         widths[*at] += 1;
     }
@@ -62,11 +63,13 @@ fn kept(requirements: &[WidthRequirement], available_width: usize) -> Option<Vec
     if total(requirements, &all, usize::MAX) <= available_width {
         return Some(all);
     }
-    let mut kept = Vec::from_iter(of(Rank::Essential).chain(of(Rank::Alarming)));
+    let mut kept = Vec::from_iter(of(Rank::Essential).chain(of(Rank::Problem)));
     if total(requirements, &kept, 0) > available_width {
         return None;
     }
-    for (rank, limit) in [(Rank::Ordinary, COMFORTABLE), (Rank::Minor, GENEROUS)] {
+    for (rank, limit) in
+        [(Rank::Ordinary, SHRINK_LIMIT_FOR_ORDINARY), (Rank::Minor, SHRINK_LIMIT_FOR_MINOR)]
+    {
         for at in of(rank) {
             kept.push(at);
             if total(requirements, &kept, limit) > available_width {
@@ -77,7 +80,7 @@ fn kept(requirements: &[WidthRequirement], available_width: usize) -> Option<Vec
     Some(kept)
 }
 
-/// Returns the width of these columns, if each is squeezed to `limit` as far as it can be.
+/// Returns the width of these columns, if each is shrunk to `limit` as far as it can be.
 fn total(requirements: &[WidthRequirement], kept: &[usize], limit: usize) -> usize {
     let each =
         kept.iter().map(|at| limit.clamp(requirements[*at].least, requirements[*at].full) + GAP);
@@ -88,14 +91,14 @@ fn total(requirements: &[WidthRequirement], kept: &[usize], limit: usize) -> usi
 mod tests {
     use super::*;
 
-    fn rigid(rank: Rank, width: usize) -> WidthRequirement {
+    fn fixed(rank: Rank, width: usize) -> WidthRequirement {
         WidthRequirement { rank, least: width, full: width, wraps: false }
     }
 
     #[test]
     fn the_least_important_columns_go_first() {
-        let ranks = [Rank::Essential, Rank::Blank, Rank::Minor, Rank::Ordinary, Rank::Alarming];
-        let requirements = ranks.map(|rank| rigid(rank, 8));
+        let ranks = [Rank::Essential, Rank::Blank, Rank::Minor, Rank::Ordinary, Rank::Problem];
+        let requirements = ranks.map(|rank| fixed(rank, 8));
         assert_eq!(widths(&requirements, 48), Some(vec![8, 8, 8, 8, 8]));
         assert_eq!(widths(&requirements, 47), Some(vec![8, 0, 8, 8, 8]));
         assert_eq!(widths(&requirements, 37), Some(vec![8, 0, 0, 8, 8]));
@@ -105,7 +108,7 @@ mod tests {
 
     #[test]
     fn one_long_name_does_not_push_the_numbers_out() {
-        let name = WidthRequirement { full: 249, ..rigid(Rank::Essential, 16) };
-        assert_eq!(widths(&[name, rigid(Rank::Ordinary, 10)], 80), Some(vec![68, 10]));
+        let name = WidthRequirement { full: 249, ..fixed(Rank::Essential, 16) };
+        assert_eq!(widths(&[name, fixed(Rank::Ordinary, 10)], 80), Some(vec![68, 10]));
     }
 }

@@ -12,8 +12,9 @@ use super::table::Line;
 use super::terminal_cell::TerminalCell;
 use super::width::{text_width, wrap};
 
-/// Text up to this width is never squeezed. It covers states, IPv4 addresses and 64-bit numbers.
-const RIGID_MAX: usize = 21;
+/// Text up to this width is never shortened or wrapped. It covers states, IPv4 addresses and 64-bit
+/// numbers.
+const FIXED_WIDTH_MAX: usize = 21;
 /// The width to which longer names are shortened at most.
 const NAME_MIN: usize = 16;
 
@@ -39,12 +40,12 @@ impl Grid {
         Self { columns: columns.collect(), row_count: listing.rows.len() }
     }
 
-    /// Returns the width that each column needs. If `is_whole`, no value may be hidden or
+    /// Returns the width that each column needs. If `is_unabridged`, no value may be hidden or
     /// shortened.
-    pub(super) fn requirements(&self, is_whole: bool) -> Vec<WidthRequirement> {
+    pub(super) fn requirements(&self, is_unabridged: bool) -> Vec<WidthRequirement> {
         self.columns
             .iter()
-            .map(|(column, column_cells)| requirement(column, column_cells, is_whole))
+            .map(|(column, column_cells)| requirement(column, column_cells, is_unabridged))
             .collect()
     }
 
@@ -115,13 +116,17 @@ pub(super) fn lines(cell: &TerminalCell, width: usize) -> Vec<String> {
     wrap(&cell.text, width, 0).lines().map(|line| cell.paint(line)).collect()
 }
 
-fn requirement(column: &Column, column_cells: &[TerminalCell], is_whole: bool) -> WidthRequirement {
+fn requirement(
+    column: &Column,
+    column_cells: &[TerminalCell],
+    is_unabridged: bool,
+) -> WidthRequirement {
     let heading = text_width(&column.heading());
     let full = column_cells.iter().map(|cell| text_width(&cell.text)).fold(heading, usize::max);
-    let is_rigid = full <= RIGID_MAX || column_cells.iter().any(|cell| cell.is_number);
+    let is_fixed = full <= FIXED_WIDTH_MAX || column_cells.iter().any(|cell| cell.is_number);
     let least = match column.kind {
-        Kind::Prose if !is_rigid => RIGID_MAX.max(heading),
-        Kind::Text if !is_rigid && !is_whole => NAME_MIN.max(heading),
+        Kind::Prose if !is_fixed => FIXED_WIDTH_MAX.max(heading),
+        Kind::Text if !is_fixed && !is_unabridged => NAME_MIN.max(heading),
         _ => full,
     };
     let rank = match column.rank {
@@ -129,8 +134,8 @@ fn requirement(column: &Column, column_cells: &[TerminalCell], is_whole: bool) -
         _ if !column_cells.is_empty() && column_cells.iter().all(TerminalCell::is_blank) => {
             Rank::Blank
         }
-        _ if is_whole && !column_cells.is_empty() => Rank::Essential,
-        _ if column_cells.iter().any(TerminalCell::is_alarming) => Rank::Alarming,
+        _ if is_unabridged && !column_cells.is_empty() => Rank::Essential,
+        _ if column_cells.iter().any(TerminalCell::shows_problem) => Rank::Problem,
         declared => declared,
     };
     WidthRequirement { rank, least, full, wraps: column.kind == Kind::Prose }

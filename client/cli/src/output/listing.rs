@@ -14,19 +14,19 @@ use super::table::Columns;
 pub struct Listing {
     pub(super) columns: &'static [Column],
     pub(super) rows: Vec<Vec<Cell>>,
-    pub(super) is_whole: bool,
+    pub(super) is_unabridged: bool,
 }
 
 impl Listing {
     /// Creates an empty listing.
     pub fn new(columns: &'static [Column]) -> Self {
-        Self { columns, rows: Vec::new(), is_whole: false }
+        Self { columns, rows: Vec::new(), is_unabridged: false }
     }
 
     /// Forbids a terminal to hide or shorten anything: for changes that a user approves, and for
     /// commands without `--output`.
-    pub fn whole(self) -> Self {
-        Self { is_whole: true, ..self }
+    pub fn unabridged(self) -> Self {
+        Self { is_unabridged: true, ..self }
     }
 
     /// Adds a row, with a cell for each column.

@@ -78,15 +78,15 @@ impl Screen {
     /// Prints the table alone, without a line about its omissions.
     pub(super) fn print_table(&mut self, out: &mut dyn Write, listing: &Listing) -> io::Result<()> {
         let mut grid = Grid::of(listing, self.is_wide);
-        let requirements = grid.requirements(self.is_wide || listing.is_whole);
+        let requirements = grid.requirements(self.is_wide || listing.is_unabridged);
         let Some(widths) = fit::widths(&requirements, self.width) else {
             return self.print_blocks(out, &grid);
         };
         for (((column, _), requirement), width) in
             grid.columns.iter().zip(&requirements).zip(&widths)
         {
-            let is_missed = *width == 0 && requirement.rank != Rank::Blank && !listing.is_empty();
-            if is_missed && !self.hidden.contains(&column.label()) {
+            let is_omitted = *width == 0 && requirement.rank != Rank::Blank && !listing.is_empty();
+            if is_omitted && !self.hidden.contains(&column.label()) {
                 self.hidden.push(column.label());
             }
         }

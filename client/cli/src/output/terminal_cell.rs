@@ -28,7 +28,7 @@ impl TerminalCell {
     pub(super) fn of(key: &str, cell: &Cell) -> Self {
         let text = cell.own_terminal_text().map(str::to_owned);
         let text =
-            text.or_else(|| worded(key, cell.value())).map_or_else(|| cell.text(), printable);
+            text.or_else(|| format_value(key, cell.value())).map_or_else(|| cell.text(), printable);
         let is_number = match cell.value() {
             Value::Array(items) => items.iter().any(Value::is_number),
             value => value.is_number(),
@@ -37,13 +37,13 @@ impl TerminalCell {
     }
 
     /// Returns whether the cell shows a problem.
-    pub(super) fn is_alarming(&self) -> bool {
+    pub(super) fn shows_problem(&self) -> bool {
         matches!(self.tone, Some(Tone::Warning | Tone::Bad))
     }
 
     /// Returns whether the cell has no value to show.
     pub(super) fn is_blank(&self) -> bool {
-        matches!(self.text.as_str(), "-" | "") && !self.is_alarming()
+        matches!(self.text.as_str(), "-" | "") && !self.shows_problem()
     }
 
     /// Returns the text, or a part of it, in the tone of the cell.
@@ -68,7 +68,7 @@ pub(super) fn label(key: &str) -> String {
 }
 
 /// Returns a list of names with spaces at which it can wrap, or a number with the unit of its key.
-fn worded(key: &str, value: &Value) -> Option<String> {
+fn format_value(key: &str, value: &Value) -> Option<String> {
     if let Value::Array(items) = value {
         let names: Vec<&str> = items.iter().map(Value::as_str).collect::<Option<_>>()?;
         return if names.is_empty() { None } else { Some(names.join(", ")) };

@@ -37,10 +37,10 @@ pub(super) fn malformed(why: impl Into<String>) -> Invalid {
     Invalid::Malformed(why.into())
 }
 
-/// Adds the place to a fault.
-pub(super) fn within(fault: Invalid, part: &str, name: &str) -> Invalid {
-    match fault {
+/// Adds the location to an error.
+pub(super) fn within(error: Invalid, part: &str, name: &str) -> Invalid {
+    match error {
         Invalid::Malformed(why) => malformed(format!("in {part} \"{name:.200}\": {why}")),
-        Invalid::TooLarge(_) => fault,
+        Invalid::TooLarge(_) => error,
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use super::fault::Segment::{Index, Key};
-use super::fault::{Fault, Place, Segment};
+use super::fault::{Location, Mismatch, Segment};
 use super::name::Name;
 use super::types::{Body, Definition, Enum, Field, Id, Kind, Record, Type, Types};
 use crate::model::{Incompatibility, Invalid, Steps};
@@ -30,7 +30,7 @@ pub(super) fn reasons(
         results: BTreeMap::new(),
         readable: Vec::new(),
         path: Vec::new(),
-        place: Place::Top,
+        location: Location::Top,
         depth: 0,
         is_probing: false,
         reasons: Vec::new(),
@@ -45,10 +45,11 @@ struct Comparison<'a> {
     writer: &'a Types,
     steps: &'a mut Steps,
     results: BTreeMap<(Id, Id), Compatibility>,
-    /// The pairs that were found readable, in order. Each may assume the pairs around it.
+    /// The pairs that were found readable, in order. Each may rely on the assumption that its
+    /// enclosing pairs are readable.
     readable: Vec<(Id, Id)>,
     path: Vec<Segment>,
-    place: Place<'a>,
+    location: Location<'a>,
     depth: usize,
     /// True while it tries a branch of the reader's union. A branch that fails is not a reason.
     is_probing: bool,
@@ -91,7 +92,7 @@ impl<'a> Comparison<'a> {
                 Ok(is_readable)
             }
             (Kind::Union(branches), _) => {
-                Ok(self.probe(branches, writer)? || self.refuse(&Fault::Branch(writer)))
+                Ok(self.probe(branches, writer)? || self.report(&Mismatch::Branch(writer)))
             }
             (Kind::Array(new), Kind::Array(old)) => {
                 self.at(&[Key("items")], |comparison| comparison.types(new, old))
@@ -100,12 +101,12 @@ impl<'a> Comparison<'a> {
                 self.at(&[Key("values")], |comparison| comparison.types(new, old))
             }
             (Kind::Named(new), Kind::Named(old))
-                if self.reader[*new].body.word() == self.writer[*old].body.word() =>
+                if self.reader[*new].body.type_name() == self.writer[*old].body.type_name() =>
             {
                 self.named(*new, *old)
             }
             (new, old) => {
-                Ok(reads_primitive(new, old) || self.refuse(&Fault::Type(reader, writer)))
+                Ok(reads_primitive(new, old) || self.report(&Mismatch::Type(reader, writer)))
             }
         }
     }
@@ -132,7 +133,7 @@ impl<'a> Comparison<'a> {
         }
         self.results.insert((reader, writer), Compatibility::Readable);
         let earlier = self.readable.len();
-        let mut is_readable = has_name || self.refuse(&Fault::Name(&new.name, &old.name));
+        let mut is_readable = has_name || self.report(&Mismatch::Name(&new.name, &old.name));
         is_readable &= self.bodies(new, old)?;
         if is_readable {
             self.readable.push((reader, writer));
@@ -152,7 +153,7 @@ impl<'a> Comparison<'a> {
             (Body::Record(new), Body::Record(old)) => self.records(&reader.name, new, old),
             (Body::Enum(new), Body::Enum(old)) => self.enums(&reader.name, new, old),
             (Body::Fixed(new), Body::Fixed(old)) => {
-                Ok(new == old || self.refuse(&Fault::Size(&reader.name, *new, *old)))
+                Ok(new == old || self.report(&Mismatch::Size(&reader.name, *new, *old)))
             }
             _ => Ok(false),
         }
@@ -164,14 +165,14 @@ impl<'a> Comparison<'a> {
         reader: &'a Record,
         writer: &Record,
     ) -> Result<bool, Invalid> {
-        let outer = self.place;
+        let outer = self.location;
         let mut is_readable = true;
         for (index, field) in reader.fields.iter().enumerate() {
-            self.place = Place::Field(name, &field.name);
+            self.location = Location::Field(name, &field.name);
             is_readable &= self
                 .at(&[Key("fields"), Index(index)], |comparison| comparison.field(field, writer))?;
         }
-        self.place = outer;
+        self.location = outer;
         Ok(is_readable)
     }
 
@@ -180,11 +181,11 @@ impl<'a> Comparison<'a> {
         let names = field.aliases.iter().chain([&field.name]);
         let matches: BTreeSet<_> = names.filter_map(|name| writer.positions.get(name)).collect();
         match matches.first() {
-            Some(_) if matches.len() > 1 => Ok(self.refuse(&Fault::Aliases)),
+            Some(_) if matches.len() > 1 => Ok(self.report(&Mismatch::Aliases)),
             Some(&&position) => self.at(&[Key("type")], |comparison| {
                 comparison.types(&field.of, &writer.fields[position].of)
             }),
-            None => Ok(field.default.is_some() || self.refuse(&Fault::Default(field))),
+            None => Ok(field.default.is_some() || self.report(&Mismatch::Default(field))),
         }
     }
 
@@ -192,7 +193,7 @@ impl<'a> Comparison<'a> {
         self.steps.take(writer.symbols.len())?;
         let has_default = reader.default.as_ref().is_some_and(|symbol| reader.has(symbol));
         let has_all = writer.symbols.iter().all(|symbol| reader.has(symbol));
-        Ok(has_default || has_all || self.refuse(&Fault::Symbols(name, reader, writer)))
+        Ok(has_default || has_all || self.report(&Mismatch::Symbols(name, reader, writer)))
     }
 
     /// Compares the parts at a longer path.
@@ -207,10 +208,10 @@ impl<'a> Comparison<'a> {
         is_readable
     }
 
-    /// Records a fault at the current path. Returns false.
-    fn refuse(&mut self, fault: &Fault<'_>) -> bool {
+    /// Records a mismatch at the current path. Returns false.
+    fn report(&mut self, mismatch: &Mismatch<'_>) -> bool {
         if !self.is_probing && self.reasons.len() < REASONS_MAX {
-            self.reasons.push(fault.reason(self.reader, self.writer, &self.path, self.place));
+            self.reasons.push(mismatch.reason(self.reader, self.writer, &self.path, self.location));
         }
         false
     }

@@ -135,7 +135,7 @@ fn inflate(block: &[u8], limit: usize) -> Result<Vec<u8>, String> {
         .and_then(|reader| reader.take(limit as u64 + 1).read_to_end(&mut decompressed));
     match read {
         _ if decompressed.len() > limit => Err(format!("a block is larger than {limit} bytes")),
-        // The decoder misses the trailer after it has returned all data.
+        // The decoder reports the missing trailer only after it has returned all data.
         Err(error) if error.kind() != ErrorKind::UnexpectedEof => Err(error.to_string()),
         _ => Ok(decompressed),
     }

@@ -167,7 +167,7 @@ impl<'a> Decoding<'a> {
         };
         let value = match datum {
             Datum::Null => Value::Null,
-            Datum::Boolean(truth) => truth.into(),
+            Datum::Boolean(boolean) => boolean.into(),
             Datum::Int(number) => integer(number.into()),
             Datum::Long(number) => integer(number),
             Datum::Float(number) => float(number.to_string()),
@@ -191,8 +191,8 @@ impl<'a> Decoding<'a> {
 /// Converts the shortest text of a float to JSON. NaN and the infinities, which JSON lacks, stay
 /// text.
 fn float(text: String) -> Value {
-    let whole = text.parse::<i64>().ok().filter(|_| text != "-0").map(Number::from);
-    let number = whole.or_else(|| text.parse().ok().and_then(Number::from_f64));
+    let integer = text.parse::<i64>().ok().filter(|_| text != "-0").map(Number::from);
+    let number = integer.or_else(|| text.parse().ok().and_then(Number::from_f64));
     number.map_or(Value::String(text), Value::Number)
 }
 

@@ -34,7 +34,8 @@ impl<'a> BranchProbe<'a> {
         Self(Encoding { types, out: Vec::new(), bytes_left: WORK_BYTES_MAX / 4, is_default: false })
     }
 
-    /// Returns whether another branch than `own` would take a plain value, or the limit is reached.
+    /// Returns whether a branch other than `own` would accept a plain value, or the limit is
+    /// reached.
     pub(super) fn needs_name(
         &mut self,
         branches: &[Type],
@@ -199,7 +200,7 @@ impl Encoding<'_> {
         Ok(())
     }
 
-    /// Writes the first branch that takes the plain value, or else the one that `{"type": value}`
+    /// Writes the first branch that accepts the plain value, or else the one that `{"type": value}`
     /// names.
     fn union(
         &mut self,

@@ -6,8 +6,8 @@ use super::name::Name;
 use super::types::{Body, Enum, Field, Kind, Type, Types, list};
 use crate::model::Incompatibility;
 
-/// A fault. The reader's part comes before the writer's.
-pub(super) enum Fault<'a> {
+/// A mismatch between the schemas. The reader's part comes before the writer's.
+pub(super) enum Mismatch<'a> {
     Type(&'a Type, &'a Type),
     /// No branch of the reader's union reads this type.
     Branch(&'a Type),
@@ -29,24 +29,24 @@ pub(super) enum Segment {
 
 /// The innermost field of the reader, with its record.
 #[derive(Clone, Copy)]
-pub(super) enum Place<'a> {
+pub(super) enum Location<'a> {
     Top,
     Field(&'a Name, &'a str),
 }
 
-impl Fault<'_> {
+impl Mismatch<'_> {
     pub(super) fn reason(
         &self,
         reader: &Types,
         writer: &Types,
         path: &[Segment],
-        place: Place<'_>,
+        location: Location<'_>,
     ) -> Incompatibility {
         let (kind, key) = self.kind_and_key(reader);
         let segments: Vec<_> =
             path.iter().map(Segment::to_string).chain(key.map(String::from)).collect();
         let path = format!("/{}", segments.join("/"));
-        Incompatibility { kind, path, description: self.describe(reader, writer, place) }
+        Incompatibility { kind, path, description: self.describe(reader, writer, location) }
     }
 
     /// Returns Java's name for it, and the attribute with which its path ends.
@@ -68,29 +68,29 @@ impl Fault<'_> {
         }
     }
 
-    fn describe(&self, reader: &Types, writer: &Types, place: Place<'_>) -> String {
+    fn describe(&self, reader: &Types, writer: &Types, location: Location<'_>) -> String {
         match self {
             Self::Type(new, old) => format!(
-                "The type {place} is {} in the {{reader}} schema, which cannot read {} in the \
+                "The type {location} is {} in the {{reader}} schema, which cannot read {} in the \
                  {{writer}} one. Keep the type, or use a union of both",
                 reader.describe(new),
                 writer.describe(old)
             ),
             Self::Branch(old) => format!(
-                "The union {place} has no branch in the {{reader}} schema that can read {} in the \
-                 {{writer}} one. Keep that branch, and change it only in compatible ways",
+                "The union {location} has no branch in the {{reader}} schema that can read {} in \
+                 the {{writer}} one. Keep that branch, and change it only in compatible ways",
                 writer.describe(old)
             ),
             Self::Name(new, old) => format!(
-                "The type {place} is named '{new}' in the {{reader}} schema, and '{old}' in the \
+                "The type {location} is named '{new}' in the {{reader}} schema, and '{old}' in the \
                  {{writer}} one. Keep the name, or give '{new}' the alias '{old}'"
             ),
             Self::Size(name, new, old) => format!(
-                "The fixed type '{name}' {place} has {new} bytes in the {{reader}} schema, and \
+                "The fixed type '{name}' {location} has {new} bytes in the {{reader}} schema, and \
                  {old} in the {{writer}} one. Keep its size"
             ),
             Self::Symbols(name, new, old) => format!(
-                "The enum '{name}' {place} lacks symbols in the {{reader}} schema that the \
+                "The enum '{name}' {location} lacks symbols in the {{reader}} schema that the \
                  {{writer}} one has: {}. Keep them, or give the enum a default",
                 list(old.symbols.iter().map(String::as_str).filter(|symbol| !new.has(symbol)))
             ),
@@ -99,7 +99,7 @@ impl Fault<'_> {
                  {{writer}} one. Give it a default"
             ),
             Self::Aliases => format!(
-                "The aliases {place} in the {{reader}} schema match several fields in the \
+                "The aliases {location} in the {{reader}} schema match several fields in the \
                  {{writer}} one. Remove an alias"
             ),
         }
@@ -120,7 +120,7 @@ impl fmt::Display for Segment {
     }
 }
 
-impl fmt::Display for Place<'_> {
+impl fmt::Display for Location<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Top => f.write_str("at the top"),

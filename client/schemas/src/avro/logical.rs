@@ -112,13 +112,13 @@ impl Logical {
 
     /// The library reads second 60 as 59, and drops a zone or a date that the type lacks.
     fn would_alter(self, text: &str) -> bool {
-        let clock = match self {
+        let time_of_day = match self {
             Self::Time { .. } => text,
-            _ => text.split_once(['T', 't', ' ']).map_or("", |(_, clock)| clock),
+            _ => text.split_once(['T', 't', ' ']).map_or("", |(_, time_of_day)| time_of_day),
         };
         let is_bare = !text.contains('[')
-            && clock.chars().all(|character| "0123456789:.,".contains(character));
-        let is_leap_second = clock.replace(':', "").get(4..6) == Some("60");
+            && time_of_day.chars().all(|character| "0123456789:.,".contains(character));
+        let is_leap_second = time_of_day.replace(':', "").get(4..6) == Some("60");
         is_leap_second || !(is_bare || matches!(self, Self::Timestamp { .. }))
     }
 
@@ -131,10 +131,10 @@ impl Logical {
                 let unscaled =
                     from_twos_complement(bytes).filter(|number| digits(*number) <= precision)?;
                 let text = format!("{:01$}", unscaled.unsigned_abs(), scale + 1);
-                let (whole, fraction) = text.split_at(text.len() - scale);
+                let (integer_part, fraction) = text.split_at(text.len() - scale);
                 let sign = if unscaled < 0 { "-" } else { "" };
                 let point = if scale > 0 { "." } else { "" };
-                Some(format!("{sign}{whole}{point}{fraction}"))
+                Some(format!("{sign}{integer_part}{point}{fraction}"))
             }
             _ => None,
         }
@@ -145,14 +145,14 @@ impl Logical {
         match self {
             Self::Uuid => Uuid::try_parse(text).ok().map(|uuid| uuid.as_bytes().to_vec()),
             Self::Decimal { precision, scale } if scale <= SCALE_MAX => {
-                let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+                let (integer_part, fraction) = text.split_once('.').unwrap_or((text, ""));
                 let fraction = fraction.trim_end_matches('0');
-                if !whole.ends_with(|character: char| character.is_ascii_digit())
+                if !integer_part.ends_with(|character: char| character.is_ascii_digit())
                     || fraction.len() > scale
                 {
                     return None;
                 }
-                let unscaled: i128 = format!("{whole}{fraction:0<scale$}").parse().ok()?;
+                let unscaled: i128 = format!("{integer_part}{fraction:0<scale$}").parse().ok()?;
                 (digits(unscaled) <= precision).then(|| shortest(&unscaled.to_be_bytes()).to_vec())
             }
             _ => None,

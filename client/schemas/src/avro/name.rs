@@ -64,8 +64,8 @@ pub(super) fn check_length(name: &str) -> Result<(), Invalid> {
 
 /// Checks a field's name, a symbol, or a part of a type's name.
 pub(super) fn check_spelling(word: &str) -> Result<(), Invalid> {
-    let begins_well = word.starts_with(|first: char| !first.is_ascii_digit());
-    if !begins_well
+    let has_valid_start = word.starts_with(|first: char| !first.is_ascii_digit());
+    if !has_valid_start
         || !word.chars().all(|character| character.is_ascii_alphanumeric() || character == '_')
     {
         return Err(Invalid::Malformed(format!(

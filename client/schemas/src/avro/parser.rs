@@ -111,7 +111,7 @@ impl Parser {
             let label = match &branch.kind {
                 Kind::Union(_) => return Err(malformed("a union contains a union. Merge them")),
                 Kind::Named(id) => self.named[id.0].0.full(),
-                kind => kind.word(),
+                kind => kind.type_name(),
             };
             if !labels.insert(label.to_owned()) {
                 return Err(malformed(format!(
@@ -170,14 +170,15 @@ impl Parser {
     }
 
     fn record(&mut self, json: &Value, name: &Name) -> Result<Body, Invalid> {
-        let place = |why| within(why, "the record", name.full());
+        let in_record = |why| within(why, "the record", name.full());
         let mut fields = Vec::new();
-        for json in list(json, "fields").map_err(place)? {
-            let field = text(json, "name").map_err(place)?;
+        for json in list(json, "fields").map_err(in_record)? {
+            let field = text(json, "name").map_err(in_record)?;
             let read = self.field(json, field, name.namespace());
             fields.push(read.map_err(|why| within(why, "the field", field))?);
         }
-        let positions = self.positions(fields.iter().map(|field| &field.name)).map_err(place)?;
+        let positions =
+            self.positions(fields.iter().map(|field| &field.name)).map_err(in_record)?;
         Ok(Body::Record(Record { fields, positions, is_error: json["type"] == "error" }))
     }
 

@@ -87,11 +87,11 @@ impl<'a> Writer<'a> {
             Kind::Array(items) => Some(("items".into(), inner(items)?)),
             Kind::Map(values) => Some(("values".into(), inner(values)?)),
             Kind::Named(id) => return self.named(*id, namespace, depth),
-            primitive if of.properties.is_empty() => return Ok(primitive.word().into()),
+            primitive if of.properties.is_empty() => return Ok(primitive.type_name().into()),
             _ => None,
         };
         let mut object = Object::new();
-        put(&mut object, "type", of.kind.word());
+        put(&mut object, "type", of.kind.type_name());
         object.extend(content);
         object.extend(self.properties(&of.properties, of.logical));
         Ok(object.into())
@@ -102,7 +102,7 @@ impl<'a> Writer<'a> {
         if !self.known.insert(id) {
             return self.mention(&definition.name, namespace);
         }
-        let mut object = self.heading(definition, namespace);
+        let mut object = self.leading_attributes(definition, namespace);
         match &definition.body {
             Body::Record(record) => {
                 let namespace = definition.name.namespace();
@@ -135,10 +135,10 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns the attributes before the body of a definition.
-    fn heading(&self, definition: &Definition, namespace: &str) -> Object {
+    fn leading_attributes(&self, definition: &Definition, namespace: &str) -> Object {
         let word = match &definition.body {
             Body::Record(record) if record.is_error && !self.is_normalized => "error",
-            body => body.word(),
+            body => body.type_name(),
         };
         let doc = definition.doc.as_deref().filter(|doc| !(doc.is_empty() && self.is_normalized));
         let mut object = Object::new();

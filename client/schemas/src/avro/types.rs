@@ -100,7 +100,7 @@ impl Types {
     pub(super) fn label(&self, of: &Type) -> &str {
         match of.kind {
             Kind::Named(id) => self[id].name.full(),
-            _ => of.kind.word(),
+            _ => of.kind.type_name(),
         }
     }
 
@@ -110,8 +110,8 @@ impl Types {
             Kind::Union(branches) => {
                 format!("[{}]", list(branches.iter().map(|branch| self.label(branch))))
             }
-            Kind::Named(id) => format!("{} {}", self[*id].body.word(), self[*id].name),
-            kind => kind.word().into(),
+            Kind::Named(id) => format!("{} {}", self[*id].body.type_name(), self[*id].name),
+            kind => kind.type_name().into(),
         }
     }
 }
@@ -135,10 +135,10 @@ impl Kind {
         use Kind::*;
         [Null, Boolean, Int, Long, Float, Double, Bytes, String]
             .into_iter()
-            .find(|kind| kind.word() == word)
+            .find(|kind| kind.type_name() == word)
     }
 
-    pub(super) fn word(&self) -> &'static str {
+    pub(super) fn type_name(&self) -> &'static str {
         match self {
             Self::Null => "null",
             Self::Boolean => "boolean",
@@ -157,7 +157,7 @@ impl Kind {
 }
 
 impl Body {
-    pub(super) fn word(&self) -> &'static str {
+    pub(super) fn type_name(&self) -> &'static str {
         match self {
             Self::Record(_) => "record",
             Self::Enum(_) => "enum",

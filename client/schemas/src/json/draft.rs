@@ -59,7 +59,7 @@ impl Draft {
         Self::at(document.get("$schema")?.as_str()?)
     }
 
-    /// Returns true from 2019-09 on, when the keywords beside a `$ref` began to count.
+    /// Returns true from 2019-09 on, in which the keywords beside a `$ref` are no longer ignored.
     pub(super) fn is_modern(self) -> bool {
         self >= Self::V2019
     }
@@ -70,7 +70,7 @@ impl Draft {
     }
 
     /// Returns false if the keyword came with a later draft.
-    pub(super) fn knows(self, keyword: &str) -> bool {
+    pub(super) fn supports(self, keyword: &str) -> bool {
         self >= match keyword {
             "const" | "contains" | "propertyNames" => Self::V6,
             "if" | "then" | "else" => Self::V7,

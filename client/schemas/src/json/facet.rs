@@ -54,7 +54,7 @@ impl Facet {
         let types: Vec<_> =
             strings(declared).chain(declared.as_str()).filter_map(Type::named).collect();
         let mut facets = Vec::new();
-        for (keyword, value) in keywords.iter().filter(|(keyword, _)| draft.knows(keyword)) {
+        for (keyword, value) in keywords.iter().filter(|(keyword, _)| draft.supports(keyword)) {
             let facet = match keyword.as_str() {
                 "$ref" | "$recursiveRef" | "$dynamicRef" => Some(Self::Reference),
                 "type" if value.is_array() => Some(Self::Types),

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::draft::{Draft, Layout};
 use super::facet::{Facet, Type};
 use super::node::{Child, Node, NodeId, strings};
-use super::resources::{Place, Resources};
+use super::resources::{Location, Resources};
 use super::text::{count_values, excerpt};
 use super::{cycle, digest, pattern};
 use crate::model::Invalid;
@@ -31,20 +31,21 @@ impl Graph {
     ///
     /// Keywords and cycles are checked, unless a registry has stored the schema before.
     pub(super) fn read(resources: &Resources<'_>, is_stored: bool) -> Result<Self, Invalid> {
-        let mut reader = Reader { resources, is_stored, places: Vec::new(), ids: HashMap::new() };
+        let mut reader =
+            Reader { resources, is_stored, locations: Vec::new(), ids: HashMap::new() };
         reader.id_of(resources.root());
         let mut nodes = Vec::new();
         let mut weight = 0;
-        while let Some(&place) = reader.places.get(nodes.len()) {
-            if reader.places.len() > NODES_MAX || weight > WEIGHT_MAX {
+        while let Some(&location) = reader.locations.get(nodes.len()) {
+            if reader.locations.len() > NODES_MAX || weight > WEIGHT_MAX {
                 return Err(Invalid::TooLarge(format!(
                     "a schema may use at most {NODES_MAX} subschemas, with about \
                      {WEIGHT_MAX} values in their keywords"
                 )));
             }
-            let node = reader.read(place).map_err(|fault| {
-                let text = place.value.to_string();
-                Invalid::Malformed(format!("{fault}, in the schema {}", excerpt(&text)))
+            let node = reader.read(location).map_err(|why| {
+                let text = location.value.to_string();
+                Invalid::Malformed(format!("{why}, in the schema {}", excerpt(&text)))
             })?;
             weight += node.weight;
             nodes.push(node);
@@ -73,22 +74,22 @@ struct Reader<'a> {
     resources: &'a Resources<'a>,
     is_stored: bool,
     /// The subschemas found so far, in the order of their ids.
-    places: Vec<Place<'a>>,
+    locations: Vec<Location<'a>>,
     ids: HashMap<*const Value, NodeId>,
 }
 
 impl<'a> Reader<'a> {
-    fn id_of(&mut self, place: Place<'a>) -> NodeId {
-        *self.ids.entry(place.value).or_insert_with(|| {
-            self.places.push(place);
-            NodeId(self.places.len() - 1)
+    fn id_of(&mut self, location: Location<'a>) -> NodeId {
+        *self.ids.entry(location.value).or_insert_with(|| {
+            self.locations.push(location);
+            NodeId(self.locations.len() - 1)
         })
     }
 
-    fn read(&mut self, place: Place<'a>) -> Result<Node, String> {
-        let mut node = Node { draft: self.resources.draft(place), weight: 1, ..Node::default() };
-        match place.value {
-            Value::Object(keywords) => self.read_keywords(&mut node, place, keywords)?,
+    fn read(&mut self, location: Location<'a>) -> Result<Node, String> {
+        let mut node = Node { draft: self.resources.draft(location), weight: 1, ..Node::default() };
+        match location.value {
+            Value::Object(keywords) => self.read_keywords(&mut node, location, keywords)?,
             Value::Bool(literal) => {
                 node.literal = Some(*literal);
                 if !literal {
@@ -103,28 +104,28 @@ impl<'a> Reader<'a> {
     fn read_keywords(
         &mut self,
         node: &mut Node,
-        place: Place<'a>,
+        location: Location<'a>,
         keywords: &'a Map<String, Value>,
     ) -> Result<(), String> {
         let draft = node.draft;
         node.has_default = keywords.contains_key("default");
-        node.is_connect_bytes = place.value["connect.type"] == "bytes";
+        node.is_connect_bytes = location.value["connect.type"] == "bytes";
         if let Some(reference) = keywords.get("$ref").filter(|_| !draft.is_modern()) {
             node.facets.push(Facet::Reference);
-            return self.read_reference(node, place, reference);
+            return self.read_reference(node, location, reference);
         }
         node.facets = Facet::all_of(keywords, draft);
-        for (keyword, value) in keywords.iter().filter(|(keyword, _)| draft.knows(keyword)) {
+        for (keyword, value) in keywords.iter().filter(|(keyword, _)| draft.supports(keyword)) {
             match keyword.as_str() {
                 "$ref" | "$recursiveRef" | "$dynamicRef" => {
-                    self.read_reference(node, place, value)?
+                    self.read_reference(node, location, value)?
                 }
                 "type" | "enum" | "const" => {
                     _ = node.assertions.insert(keyword.clone(), value.clone())
                 }
-                "additionalItems" if draft.is_modern() && !place.value["items"].is_array() => {}
+                "additionalItems" if draft.is_modern() && !location.value["items"].is_array() => {}
                 _ if Layout::of(keyword).is_some() => {
-                    self.read_children(node, place, keyword, value)?
+                    self.read_children(node, location, keyword, value)?
                 }
                 _ if Type::constrained_by(keyword).is_some() => {
                     _ = node.assertions.insert(keyword.clone(), value.clone())
@@ -142,11 +143,11 @@ impl<'a> Reader<'a> {
     fn read_reference(
         &mut self,
         node: &mut Node,
-        place: Place<'a>,
+        location: Location<'a>,
         reference: &Value,
     ) -> Result<(), String> {
         let reference = reference.as_str().ok_or("a reference must be a string")?;
-        let target = self.resources.resolve(place, reference).ok_or_else(|| {
+        let target = self.resources.resolve(location, reference).ok_or_else(|| {
             format!(
                 "'{}' is neither a part of the schema nor one of its references",
                 excerpt(reference)
@@ -164,11 +165,11 @@ impl<'a> Reader<'a> {
     fn read_children(
         &mut self,
         node: &mut Node,
-        place: Place<'a>,
+        location: Location<'a>,
         keyword: &str,
         value: &'a Value,
     ) -> Result<(), String> {
-        let shared = shared_keyword(keyword, place.value, node.draft);
+        let shared = shared_keyword(keyword, location.value, node.draft);
         let subschemas = Layout::of(shared).and_then(|layout| layout.split(value));
         for (name, subschema) in
             subschemas.ok_or_else(|| format!("'{keyword}' has the wrong type"))?
@@ -183,7 +184,7 @@ impl<'a> Reader<'a> {
             }
             let is_branch = matches!(keyword, "allOf" | "anyOf" | "oneOf");
             let digest = if is_branch { digest::of(subschema) } else { 0 };
-            let id = self.id_of(self.resources.inside(place, subschema));
+            let id = self.id_of(self.resources.inside(location, subschema));
             node.children.push(Child {
                 keyword: shared.into(),
                 name: name.into(),

@@ -34,7 +34,7 @@ struct Resource<'a> {
 
 /// A subschema, and the resource that contains it.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct Location<'a> {
     pub(super) value: &'a Value,
     resource: usize,
 }
@@ -66,28 +66,28 @@ impl<'a> Resources<'a> {
     }
 
     /// Returns the schema itself.
-    pub(super) fn root(&self) -> Place<'a> {
-        Place { value: self.list[0].root, resource: 0 }
+    pub(super) fn root(&self) -> Location<'a> {
+        Location { value: self.list[0].root, resource: 0 }
     }
 
     /// Returns the draft of a subschema.
-    pub(super) fn draft(&self, place: Place<'a>) -> Draft {
-        self.list[place.resource].draft
+    pub(super) fn draft(&self, location: Location<'a>) -> Draft {
+        self.list[location.resource].draft
     }
 
-    /// Returns the place of a value inside `outer`.
-    pub(super) fn inside(&self, outer: Place<'a>, value: &'a Value) -> Place<'a> {
-        Place {
+    /// Returns the location of a value inside `outer`.
+    pub(super) fn inside(&self, outer: Location<'a>, value: &'a Value) -> Location<'a> {
+        Location {
             value,
             resource: self.by_address.get(&ptr::from_ref(value)).copied().unwrap_or(outer.resource),
         }
     }
 
     /// Returns the target of a reference. A metaschema stands for any value.
-    pub(super) fn resolve(&self, from: Place<'a>, reference: &str) -> Option<Place<'a>> {
+    pub(super) fn resolve(&self, from: Location<'a>, reference: &str) -> Option<Location<'a>> {
         let (address, fragment) = reference.split_once('#').unwrap_or((reference, ""));
         let Some(resource) = self.find(from.resource, address) else {
-            return Draft::at(address).map(|_| Place { value: &Value::Bool(true), ..from });
+            return Draft::at(address).map(|_| Location { value: &Value::Bool(true), ..from });
         };
         let root = self.list[resource].root;
         let fragment = percent_decode_str(fragment).decode_utf8_lossy();
@@ -98,7 +98,7 @@ impl<'a> Resources<'a> {
             .or_else(|| {
                 root.pointer(&format!("/definitions/{}", fragment.strip_prefix("/$defs/")?))
             })?;
-        Some(self.inside(Place { value: root, resource }, value))
+        Some(self.inside(Location { value: root, resource }, value))
     }
 
     fn find(&self, from: usize, address: &str) -> Option<usize> {

@@ -79,16 +79,16 @@ impl Change {
             Self::RequiredFieldAdded(field) => format!(
                 "The {{reader}} schema requires {}, which the {{writer}} one lacks. \
                  Add and remove only optional fields",
-                subject(field)
+                describe_field(field)
             ),
             Self::RequiredFieldRemoved(field) => format!(
                 "The {{writer}} schema requires {}, which the {{reader}} one lacks. \
                  Add and remove only optional fields",
-                subject(field)
+                describe_field(field)
             ),
             Self::OneofFieldRemoved(field) => format!(
                 "The {{reader}} schema lacks {}, which is in a oneof of the {{writer}} one. Keep it in both",
-                subject(field)
+                describe_field(field)
             ),
             Self::FieldsMovedToOneof(oneof) | Self::FieldMovedToExistingOneof(oneof) => format!(
                 "The oneof '{}' of the {{reader}} schema has fields that the {{writer}} one can set together. \
@@ -98,7 +98,7 @@ impl Change {
             Self::Type { reader, writer, .. } => format!(
                 "The type of {} is '{}' in the {{reader}} schema, and '{}' in the {{writer}} one. \
                  Give the new type a new number",
-                subject(reader),
+                describe_field(reader),
                 field_type(reader),
                 field_type(writer)
             ),
@@ -106,7 +106,7 @@ impl Change {
                 "The {{reader}} schema's definition of '{}' cannot read the {{writer}} one's, in {}. \
                  Import a compatible version",
                 field_type(field),
-                subject(field)
+                describe_field(field)
             ),
         }
     }
@@ -137,7 +137,7 @@ fn field_path(field: &FieldDescriptor) -> String {
     format!("{parent}/{}", field.number())
 }
 
-fn subject(field: &FieldDescriptor) -> String {
+fn describe_field(field: &FieldDescriptor) -> String {
     format!("the field '{}' (number {})", field.name(), field.number())
 }
 

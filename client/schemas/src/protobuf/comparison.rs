@@ -44,7 +44,7 @@ pub(super) fn compare(
         comparison.compare_messages(&reader, &writer);
         next += 1;
     }
-    comparison.report_users();
+    comparison.report_dependents();
     Ok(comparison.reasons)
 }
 
@@ -56,7 +56,7 @@ struct Comparison {
     /// The pair that is being compared.
     current: Option<usize>,
     /// The pairs with an incompatible change.
-    broken: BTreeSet<usize>,
+    incompatible: BTreeSet<usize>,
     reasons: Vec<Incompatibility>,
 }
 
@@ -64,13 +64,14 @@ struct Comparison {
 struct Pair {
     reader: MessageDescriptor,
     writer: MessageDescriptor,
-    /// The pairs that break if this one does: its parent, and those with a field of this type.
-    users: Vec<(usize, Option<FieldDescriptor>)>,
+    /// The pairs that are incompatible if this one is: its parent, and those with a field of this
+    /// type.
+    dependents: Vec<(usize, Option<FieldDescriptor>)>,
 }
 
 impl Comparison {
     fn report(&mut self, change: &Change) {
-        self.broken.extend(self.current);
+        self.incompatible.extend(self.current);
         if self.reasons.len() < REASONS_MAX {
             self.reasons.push(change.describe());
         }
@@ -86,9 +87,11 @@ impl Comparison {
         let names = (reader.full_name().to_owned(), writer.full_name().to_owned());
         let index = *self.indexes.entry(names).or_insert(self.pairs.len());
         if index == self.pairs.len() {
-            self.pairs.push(Pair { reader, writer, users: Vec::new() });
+            self.pairs.push(Pair { reader, writer, dependents: Vec::new() });
         }
-        self.pairs[index].users.extend(self.current.map(|user| (user, field.cloned())));
+        self.pairs[index]
+            .dependents
+            .extend(self.current.map(|dependent| (dependent, field.cloned())));
     }
 
     /// Finds each of the writer's messages in a scope of the reader's file.
@@ -111,7 +114,7 @@ impl Comparison {
         for oneof in reader.oneofs() {
             self.compare_oneof(oneof, writer);
         }
-        let surviving = surviving_oneofs(reader, writer);
+        let retained = retained_oneofs(reader, writer);
         for written in writer.fields() {
             match reader.get_field(written.number()) {
                 Some(read) => self.compare_fields(read, written),
@@ -119,7 +122,7 @@ impl Comparison {
                     self.report(&Change::RequiredFieldRemoved(written))
                 }
                 None if declared_oneof(&written)
-                    .is_some_and(|oneof| surviving.contains(oneof.name())) =>
+                    .is_some_and(|oneof| retained.contains(oneof.name())) =>
                 {
                     self.report(&Change::OneofFieldRemoved(written));
                 }
@@ -137,17 +140,17 @@ impl Comparison {
 
     /// Reports a oneof whose fields the writer can set together.
     fn compare_oneof(&mut self, oneof: OneofDescriptor, writer: &MessageDescriptor) {
-        let mut free_fields = 0;
+        let mut outside_oneofs = 0;
         let mut oneofs = BTreeSet::new();
         for written in oneof.fields().filter_map(|field| writer.get_field(field.number())) {
             match declared_oneof(&written) {
                 Some(origin) => _ = oneofs.insert(origin.name().to_owned()),
-                None => free_fields += 1,
+                None => outside_oneofs += 1,
             }
         }
-        if free_fields > 1 {
+        if outside_oneofs > 1 {
             self.report(&Change::FieldsMovedToOneof(oneof));
-        } else if free_fields + oneofs.len() > 1 {
+        } else if outside_oneofs + oneofs.len() > 1 {
             self.report(&Change::FieldMovedToExistingOneof(oneof));
         }
     }
@@ -201,17 +204,17 @@ impl Comparison {
         }
     }
 
-    /// Reports the fields whose imported types are broken, directly or through other types.
-    fn report_users(&mut self) {
+    /// Reports the fields whose imported types are incompatible, directly or through other types.
+    fn report_dependents(&mut self) {
         self.current = None;
-        let mut pending: Vec<_> = self.broken.iter().copied().collect();
+        let mut pending: Vec<_> = self.incompatible.iter().copied().collect();
         while let Some(index) = pending.pop() {
-            for (user, field) in std::mem::take(&mut self.pairs[index].users) {
+            for (dependent, field) in std::mem::take(&mut self.pairs[index].dependents) {
                 if let Some(field) = field {
                     self.report(&Change::Definition(field));
                 }
-                if self.broken.insert(user) {
-                    pending.push(user);
+                if self.incompatible.insert(dependent) {
+                    pending.push(dependent);
                 }
             }
         }
@@ -223,7 +226,7 @@ fn is_required(field: &FieldDescriptor) -> bool {
 }
 
 /// Returns the oneofs whose name or any field the reader still has. A whole oneof may be removed.
-fn surviving_oneofs(reader: &MessageDescriptor, writer: &MessageDescriptor) -> BTreeSet<String> {
+fn retained_oneofs(reader: &MessageDescriptor, writer: &MessageDescriptor) -> BTreeSet<String> {
     let with_fields = writer
         .oneofs()
         .filter(|oneof| oneof.fields().any(|field| reader.get_field(field.number()).is_some()));

@@ -93,7 +93,7 @@ fn parse_text(name: &str, text: &str, size: &mut Size) -> Result<FileDescriptorP
         if error.to_string().ends_with("found 'edition'") {
             return unsupported_syntax("editions");
         }
-        // Only this form has the line and the column. The library has one message for two faults.
+        // Only this form has the line and the column. The library has one message for two errors.
         let why = format!("{error:?}")
             .replace("invalid group name", "invalid path of an import, or name of a group");
         malformed(

@@ -55,7 +55,7 @@ impl Size {
     }
 }
 
-/// Returns the length of the comment, string, dotted word or sign with which `text` begins.
+/// Returns the length of the comment, string, dotted word or symbol with which `text` begins.
 fn token_length(text: &[u8]) -> usize {
     let length = match text {
         [b'#', ..] | [b'/', b'/', ..] => text.iter().position(|byte| *byte == b'\n'),

@@ -69,7 +69,7 @@ impl Create {
             }
         }
         if !succeeded.is_empty() {
-            self.output.print(out, &table(&succeeded).whole())?;
+            self.output.print(out, &table(&succeeded).unabridged())?;
         }
         outcome.done()
     }

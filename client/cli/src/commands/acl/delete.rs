@@ -53,7 +53,7 @@ impl Delete {
         if found.is_empty() {
             return Err(Failure::missing("no entry matches"));
         }
-        self.output.print(out, &table(&found).whole())?;
+        self.output.print(out, &table(&found).unabridged())?;
         if !self.confirm.dry_run {
             self.confirm.ask(&self.brokers, "delete these entries?")?;
             admin.delete_acls(&filters).await?;

@@ -96,7 +96,7 @@ impl List {
             listing.row([
                 backup.key.into(),
                 backup.cluster_id.into(),
-                Cell::span(Some(backup.age_ms)),
+                Cell::duration(Some(backup.age_ms)),
                 Cell::bytes(Some(backup.bytes)),
                 kind.into(),
                 origin.into(),

@@ -29,7 +29,7 @@ impl Info {
         let partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
         let brokers = listing(&admin, &cluster, &view).await;
         let mut outcome = Outcome::default();
-        let groups = outcome.known(admin.known_groups().await?);
+        let groups = outcome.record_partial(admin.known_groups().await?);
         let page = Page::new("cluster_id", cluster.id.as_str())
             .fact("controller", cluster.controller)
             .fact("topic_count", topics.len())

@@ -153,7 +153,7 @@ impl List {
                 "remaining_bytes",
                 bytes(moves.iter().map(|one| one.total() - one.copied()).sum()),
             )
-            .fact("time_left_ms", Cell::span(time_left))
+            .fact("time_left_ms", Cell::duration(time_left))
             .fact("throttle", Cell::shown(settings.rate, rate))
             .fact("paused", settings.is_paused)
             .fact("automatic_balancing", settings.is_automatic)

@@ -119,7 +119,7 @@ impl<'a> Plan<'a> {
 
     /// Prints the moves, and the load of each broker before and after them.
     pub(super) fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
-        let mut disks = Listing::new(DISK_COLUMNS).whole();
+        let mut disks = Listing::new(DISK_COLUMNS).unabridged();
         for (id, moves) in &self.disks {
             for DiskMove { partition, bytes, from, to } in moves {
                 let copied = Cell::bytes((*bytes).try_into().ok());
@@ -179,7 +179,7 @@ impl<'a> Plan<'a> {
 
 fn moves_listing(moves: &[Move]) -> Listing {
     let listed = |ids: &[NodeId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-    let mut listing = Listing::new(MOVE_COLUMNS).whole();
+    let mut listing = Listing::new(MOVE_COLUMNS).unabridged();
     for one in moves {
         let [before, after] =
             [&one.partition.replicas, &one.replicas].map(|ids| listed(ids).into());
@@ -194,7 +194,7 @@ fn loads_listing(
     after: &BTreeMap<NodeId, Load>,
     has_traffic: bool,
 ) -> Listing {
-    let mut listing = Listing::new(BROKER_COLUMNS).whole();
+    let mut listing = Listing::new(BROKER_COLUMNS).unabridged();
     for ((id, before), after) in before.iter().zip(after.values()) {
         listing.row([
             (*id).into(),

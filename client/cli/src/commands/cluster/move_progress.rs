@@ -47,7 +47,7 @@ impl Moving {
     /// Lists all moves in progress.
     pub(super) async fn all(admin: &Admin) -> Result<Vec<Self>, Error> {
         let ongoing = admin.reassignments().await?;
-        Ok(Self::among(&ClusterInventory {
+        Ok(Self::from_inventory(&ClusterInventory {
             ongoing,
             brokers: placement::log_dirs(admin).await?,
             ..ClusterInventory::default()
@@ -55,7 +55,7 @@ impl Moving {
     }
 
     /// Lists the moves in an inventory.
-    pub(super) fn among(inventory: &ClusterInventory) -> Vec<Self> {
+    pub(super) fn from_inventory(inventory: &ClusterInventory) -> Vec<Self> {
         let sizes = inventory.sizes();
         let mut replicas = BTreeMap::new();
         for (id, dir) in
@@ -168,8 +168,8 @@ fn estimate(
     period: Duration,
     rate: Option<u64>,
 ) -> Estimate {
-    let nothing = BTreeMap::new();
-    let [first, last] = samples.map(|sample| sample.get(&group).unwrap_or(&nothing));
+    let empty = BTreeMap::new();
+    let [first, last] = samples.map(|sample| sample.get(&group).unwrap_or(&empty));
     let per_second = |bytes: u64| (bytes as f64 / period.as_secs_f64().max(1.0)) as u64;
     let grown = last.iter().filter_map(|(id, (bytes, _))| bytes.checked_sub(first.get(id)?.0));
     let written = per_second(grown.sum());

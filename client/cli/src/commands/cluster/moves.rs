@@ -98,26 +98,26 @@ impl Drain {
             return self.drain_log_dirs(&admin, plan, out).await;
         }
         // One plan covers all brokers, so a refusal comes before the first cordon.
-        leaving.keys().try_for_each(|id| plan.planner.drain(*id)).map_err(|stuck| {
+        leaving.keys().try_for_each(|id| plan.planner.drain(*id)).map_err(|unplaced| {
             Failure::usage(format!("{named} cannot be drained"))
-                .because(format!("no other live broker can take a replica of {stuck}"))
+                .because(format!("no other live broker can take a replica of {unplaced}"))
                 .advise(format!(
                     "start or uncordon another broker, free disk space, or run `sapwood topic alter {} --replicas N`",
-                    stuck.topic
+                    unplaced.topic
                 ))
         })?;
         for (id, _) in leaving.iter().filter(|(_, is_up)| **is_up) {
             warn_of_trash(&admin, *id, out).await?;
         }
-        let nothing = format!("{named} {has} no partitions");
-        if !self.moving.approve(&admin, &plan, &nothing, Some(named.clone()), out).await? {
+        let no_moves_message = format!("{named} {has} no partitions");
+        if !self.moving.approve(&admin, &plan, &no_moves_message, Some(named.clone()), out).await? {
             return Ok(());
         }
         for (id, is_up) in &leaving {
             cordon_broker(&admin, *id, *is_up, out).await?;
         }
-        let is_gone = |view: &ClusterView| leaving.keys().all(|id| replicas_on(view, *id) == 0);
-        if !self.moving.execute(&admin, &plan, is_gone, out).await? {
+        let is_drained = |view: &ClusterView| leaving.keys().all(|id| replicas_on(view, *id) == 0);
+        if !self.moving.execute(&admin, &plan, is_drained, out).await? {
             return Err(Failure::failed(format!("{named} still {has} replicas"))
                 .because("moves were cancelled, or partitions were created after the plan was made")
                 .advise(format!("sapwood cluster drain {}", ids.join(" "))));
@@ -142,10 +142,10 @@ impl Drain {
             return Err(refused().because("the broker is down").advise("start it first"));
         };
         let cordoned = cordon::changed_list(admin, id, &self.log_dirs, true).await?;
-        let works = |named: &&String| {
+        let is_online = |named: &&String| {
             broker.dirs.iter().any(|dir| Path::new(&dir.path) == Path::new(named))
         };
-        if let Some(failed) = self.log_dirs.iter().find(|named| !works(named)) {
+        if let Some(failed) = self.log_dirs.iter().find(|named| !is_online(named)) {
             return Err(refused()
                 .because(format!("{failed} has failed, so its replicas cannot be read"))
                 .advise(
@@ -154,13 +154,13 @@ impl Drain {
         }
         let is_draining =
             |path: &str| self.log_dirs.iter().any(|named| Path::new(named) == Path::new(path));
-        plan.drain_disks(id, is_draining).map_err(|stuck| {
-            refused().because(format!("no other uncordoned log directory of the broker has space for {stuck}")).advise(format!(
+        plan.drain_disks(id, is_draining).map_err(|unplaced| {
+            refused().because(format!("no other uncordoned log directory of the broker has space for {unplaced}")).advise(format!(
                 "add or uncordon a log directory, free disk space, or empty the whole broker with `sapwood cluster drain {id}`"
             ))
         })?;
-        let nothing = format!("there are no replicas in {what}");
-        if !self.moving.approve(admin, &plan, &nothing, Some(what.clone()), out).await? {
+        let no_moves_message = format!("there are no replicas in {what}");
+        if !self.moving.approve(admin, &plan, &no_moves_message, Some(what.clone()), out).await? {
             return Ok(());
         }
         cordon::set(admin, id, &cordoned, true).await?;
@@ -223,12 +223,12 @@ impl Balance {
             return Ok(());
         }
         let moves = plan.planner.moves();
-        let has_arrived = |view: &ClusterView| {
+        let is_applied = |view: &ClusterView| {
             moves.iter().all(|one| {
                 view.partition(&one.partition.id).is_none_or(|now| now.replicas == one.replicas)
             })
         };
-        if !self.moving.execute(&admin, &plan, has_arrived, out).await? {
+        if !self.moving.execute(&admin, &plan, is_applied, out).await? {
             return Err(Failure::failed("the cluster is not balanced")
                 .because("some moves were cancelled, or have failed")
                 .advise("sapwood cluster balance"));
@@ -244,14 +244,14 @@ impl MoveArgs {
         &self,
         admin: &Admin,
         plan: &Plan<'_>,
-        nothing: &str,
+        no_moves_message: &str,
         cordoned: Option<String>,
         out: &mut (dyn Write + Send),
     ) -> Result<bool, Failure> {
         let cordon = cordoned.map(|what| format!("cordon {what}"));
         let Some(action) = plan.action() else {
-            match Moving::among(plan.inventory).len() {
-                0 => writeln!(out, "{nothing}; there is nothing to move")?,
+            match Moving::from_inventory(plan.inventory).len() {
+                0 => writeln!(out, "{no_moves_message}; there is nothing to move")?,
                 count => writeln!(
                     out,
                     "{} still in progress; no further moves are needed",
@@ -313,7 +313,9 @@ impl MoveArgs {
                 "note: some leaders change when share groups have finished the records that they hold",
             );
         }
-        if self.wait && (plan.action().is_some() || !Moving::among(plan.inventory).is_empty()) {
+        if self.wait
+            && (plan.action().is_some() || !Moving::from_inventory(plan.inventory).is_empty())
+        {
             writeln!(out, "all moves have finished")?;
         }
         Ok(true)
@@ -321,7 +323,7 @@ impl MoveArgs {
 }
 
 /// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it
-/// outlasts the restart of a broker.
+/// keeps waiting through the restart of a broker.
 async fn wait(admin: &Admin) -> Result<(), Failure> {
     let mut estimator = Estimator::default();
     let mut status = Status::default();

@@ -15,8 +15,8 @@ pub async fn node_can_stop(admin: &Admin, id: NodeId) -> Result<(), Failure> {
     let checks = if admin.cluster().options().endpoint_type == EndpointType::Controllers {
         vec![checks::controllers_left(&quorum, id)]
     } else {
-        // The list includes brokers that are down, so the last survivor of a cluster does not count
-        // as its only node.
+        // The list includes brokers that are down, so the last running broker of a cluster does not
+        // count as its only node.
         let brokers = admin.describe_cluster().await?.brokers;
         let voters = quorum.voters.iter().map(|voter| voter.node);
         if brokers.iter().map(|broker| broker.id).chain(voters).all(|node| node == id) {

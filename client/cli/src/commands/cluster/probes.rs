@@ -61,9 +61,10 @@ pub(super) async fn coordinators(admin: &Admin, snapshot: &ClusterSnapshot) -> V
 }
 
 async fn coordinators_of(admin: &Admin, id: NodeId) -> Vec<String> {
-    let few = TransactionFilter { states: vec!["PrepareAbort".into()], ..Default::default() };
+    let narrow_filter =
+        TransactionFilter { states: vec!["PrepareAbort".into()], ..Default::default() };
     let (groups, transactions) =
-        join(admin.list_groups_of(id), admin.list_transactions_of(id, &few)).await;
+        join(admin.list_groups_of(id), admin.list_transactions_of(id, &narrow_filter)).await;
     let errors = groups.err().into_iter().chain(transactions.err());
     errors.filter(is_problem).map(|error| error.to_string()).collect()
 }

@@ -62,11 +62,11 @@ impl ClusterSnapshot {
     pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
-        let is_complete = partitions.map(Replicas::of).all(Replicas::are_all_in_sync);
+        let all_in_sync = partitions.map(Replicas::of).all(Replicas::are_all_in_sync);
         let (unreachable, peer_failures, reassignments) = tokio::join!(
             unreachable(admin, &view),
             Box::pin(peer_failures(admin)),
-            Reassignments::unless(is_complete, admin)
+            Reassignments::fetch_unless(all_in_sync, admin)
         );
         // The quorum is described last: it has had time to notice the brokers that did not respond.
         let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
@@ -148,7 +148,7 @@ impl ClusterSnapshot {
         self.lacks_controller() && self.unreachable.contains_key(&broker)
     }
 
-    /// A node keeps naming a leader for some time after the majority has gone.
+    /// A node keeps naming a leader for some time after it has lost its majority.
     fn has_majority(&self, quorum: &Quorum) -> bool {
         let unavailable = self.unavailable();
         let is_up = |voter: &&QuorumReplica| {

@@ -12,7 +12,7 @@ use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::snapshot::{ClusterSnapshot, Unreachable, responsive_admin};
 
 /// The APIs that producers and consumers need.
-const NEEDED: &[ApiKey] = &[
+const REQUIRED_APIS: &[ApiKey] = &[
     ApiKey::Metadata,
     ApiKey::Produce,
     ApiKey::Fetch,
@@ -44,7 +44,7 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
         }
     }
     for broker in snapshot.view.brokers.values() {
-        findings.push(advertised(admin.cluster(), &snapshot, broker).await);
+        findings.push(check_broker(admin.cluster(), &snapshot, broker).await);
     }
     findings.extend(risks::of_connections(cluster.options(), &snapshot).await);
     findings.extend(pipelines::all(&admin, &snapshot).await);
@@ -64,12 +64,12 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
         Err(error) => findings.push(Finding::failed("health", &error)),
     }
     let probed = checks::of_requests(&admin, &snapshot).await;
-    let is_served = probed.iter().all(Check::is_ok);
+    let probes_passed = probed.iter().all(Check::is_ok);
     findings.extend(probed.into_iter().map(finding));
     findings.extend(risks::of_topics(&admin, &snapshot).await);
     findings.extend(risks::of_brokers(&admin, &snapshot).await);
-    findings.push(transactions::hanging(&admin, &snapshot, is_served).await);
-    if is_served && snapshot.unreachable.is_empty() {
+    findings.push(transactions::hanging(&admin, &snapshot, probes_passed).await);
+    if probes_passed && snapshot.unreachable.is_empty() {
         findings.extend(queues::all(&admin).await);
     }
     (causes, findings)
@@ -101,7 +101,7 @@ fn finding(Check { name, problems }: Check) -> Finding {
 
 /// Checks that a broker is reachable at its advertised address, and supports the APIs that are
 /// needed.
-async fn advertised(cluster: &Cluster, snapshot: &ClusterSnapshot, broker: &Broker) -> Finding {
+async fn check_broker(cluster: &Cluster, snapshot: &ClusterSnapshot, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
     if let Some(Unreachable { detail, advice, .. }) = snapshot.unreachable.get(&broker.id) {
         return Finding::error(check, detail, advice.clone());
@@ -110,9 +110,10 @@ async fn advertised(cluster: &Cluster, snapshot: &ClusterSnapshot, broker: &Brok
         Ok(connection) => connection,
         Err(error) => return Finding::failed(&check, &error),
     };
-    let refused = |api: &&ApiKey| connection.versions().pick(**api, connection.address()).is_err();
+    let is_unsupported =
+        |api: &&ApiKey| connection.versions().pick(**api, connection.address()).is_err();
     let missing: Vec<String> =
-        NEEDED.iter().filter(refused).map(|api| format!("{api:?}")).collect();
+        REQUIRED_APIS.iter().filter(is_unsupported).map(|api| format!("{api:?}")).collect();
     if !missing.is_empty() {
         let detail = format!("no common version of {}", missing.join(", "));
         return Finding::error(check, detail, Some("use Kafka 2.1 or newer".into()));

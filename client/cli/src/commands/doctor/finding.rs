@@ -3,7 +3,7 @@
 use client::health::{self, Severity};
 use client::warnings::Warning;
 
-/// The detail of a check whose name says everything.
+/// The detail of a passed check that has nothing to add to its name.
 pub(super) const PASSED: &str = "yes";
 
 /// The name of the finding that the user may not inspect the cluster.

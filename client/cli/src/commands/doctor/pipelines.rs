@@ -5,7 +5,7 @@ use client::health::Problem;
 
 use super::finding::{CheckStatus, Finding};
 use crate::commands::cluster::snapshot::ClusterSnapshot;
-use crate::commands::health_report::{Collected, SEE_HEALTH};
+use crate::commands::health_report::{PipelineReports, SEE_HEALTH};
 
 /// The name of the check that passes if the pipelines have no problem.
 pub(super) const CHECK: &str = "pipelines";
@@ -13,7 +13,7 @@ pub(super) const CHECK: &str = "pipelines";
 /// Returns a finding for each kind of problem, and a summary unless something needs attention.
 pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
     let brokers = snapshot.responding().map(|broker| broker.id);
-    let collected = Collected::ask(admin, brokers).await.within(snapshot);
+    let collected = PipelineReports::ask(admin, brokers).await.with_unreachable(snapshot);
     let problems = Problem::merged(&collected.facts.problems()).into_iter();
     let mut findings =
         Vec::from_iter(collected.silent_broker().map(|finding| Finding::of_rule(CHECK, finding)));

@@ -13,7 +13,7 @@ const INDENT: usize = 9;
 const WIDTH_MAX: usize = 110;
 /// Stands for the spaces in a command while the text is wrapped, so that the command stays on one
 /// line.
-const UNBROKEN_SPACE: &str = "\u{a0}";
+const NO_BREAK_SPACE: &str = "\u{a0}";
 
 /// Renders findings, which must be sorted with the worst first.
 pub(super) fn render(findings: &[Finding], width: usize) -> String {
@@ -23,7 +23,7 @@ pub(super) fn render(findings: &[Finding], width: usize) -> String {
         .partition(|finding| finding.status == CheckStatus::Ok && finding.advice.is_none());
     let paragraphs = notable.into_iter().map(paragraph).chain(passed_checks(&passed));
     let mut blocks = vec![wrap(&headline(findings), width, 0)];
-    blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(UNBROKEN_SPACE, " ")));
+    blocks.extend(paragraphs.map(|text| wrap(&text, width, INDENT).replace(NO_BREAK_SPACE, " ")));
     blocks.join("\n\n") + "\n"
 }
 
@@ -76,7 +76,7 @@ fn paragraph(finding: &Finding) -> String {
 /// Colours each command in backticks, and keeps it on one line so that it can be copied.
 fn with_commands(text: &str) -> String {
     let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
-        1 => paint(Tone::Command, &part.replace(' ', UNBROKEN_SPACE)),
+        1 => paint(Tone::Command, &part.replace(' ', NO_BREAK_SPACE)),
         _ => part.to_owned(),
     });
     Vec::from_iter(parts).join("`")

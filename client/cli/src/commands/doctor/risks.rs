@@ -48,9 +48,9 @@ pub(super) async fn of_connections(
 
 /// Returns the certificate of the broker at this address, if it uses TLS.
 pub(super) async fn certificate(options: &ClusterOptions, at: &Address) -> Option<Certificate> {
-    let ends = options.platform.connector.certificate_expiry(at);
-    let ends = timeout(CONNECT_TIMEOUT, ends).await.ok()??;
-    let remaining = ends.saturating_sub(Duration::from_millis(now().get().try_into().ok()?));
+    let expiry = options.platform.connector.certificate_expiry(at);
+    let expiry = timeout(CONNECT_TIMEOUT, expiry).await.ok()??;
+    let remaining = expiry.saturating_sub(Duration::from_millis(now().get().try_into().ok()?));
     Some(Certificate { owner: format!("broker at {at}"), remaining })
 }
 

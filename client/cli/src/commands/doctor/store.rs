@@ -27,8 +27,8 @@ pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Findin
     findings
 }
 
-/// A trim deletes all earlier records too, so the advice saves those first. It is about the first
-/// gap; the next one shows afterwards.
+/// A trim deletes all earlier records too, so the advice saves those first. It covers only the
+/// first gap. The next one is reported once that is repaired.
 fn of_lost_records(lost: &LostRecords) -> Finding {
     let LostRecords { topic, partition, log_start, offsets } = lost;
     let trim =

@@ -15,11 +15,18 @@ const CHECK: &str = "hanging transactions";
 /// `transaction.max.timeout.ms`.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
-/// Checks every partition. `is_served` is false if a leader or coordinator has failed its probe.
-pub(super) async fn hanging(admin: &Admin, snapshot: &ClusterSnapshot, is_served: bool) -> Finding {
+/// Checks every partition. `probes_passed` is false if a leader or coordinator has failed its
+/// probe.
+pub(super) async fn hanging(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    probes_passed: bool,
+) -> Finding {
     // The requests would be retried until they time out.
     let mut partitions = snapshot.view.topics.values().flat_map(|topic| &topic.partitions);
-    if !is_served || !snapshot.unreachable.is_empty() || partitions.any(|one| one.leader.is_none())
+    if !probes_passed
+        || !snapshot.unreachable.is_empty()
+        || partitions.any(|one| one.leader.is_none())
     {
         let detail = "not checked: some brokers or leaders are unavailable";
         return Finding::warning(CHECK, detail, "run `sapwood doctor` again when they are back");

@@ -35,7 +35,7 @@ pub(super) async fn backlogs(admin: &Admin, groups: &[String]) -> Vec<Backlog> {
 }
 
 pub(crate) fn backlog_cells(backlog: Option<&Backlog>) -> [Cell; 6] {
-    let time = |get: fn(&Backlog) -> Option<i64>| Cell::span(backlog.and_then(get));
+    let time = |get: fn(&Backlog) -> Option<i64>| Cell::duration(backlog.and_then(get));
     [
         backlog.map(|backlog| backlog.trend().name()).into(),
         time(|backlog| backlog.age_ms),

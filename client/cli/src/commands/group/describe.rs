@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{GroupDescription, GroupType};
 
-use super::progress::{Progress, total_lag, unanswered};
+use super::progress::{Progress, total_lag, unknown_end_failure};
 use super::{find, queues};
 use crate::brokers::BrokerArgs;
 use crate::complete;
@@ -84,7 +84,7 @@ impl Describe {
             pages.push(self.page(&group, total_lag(&progress), |page| {
                 page.part("partitions", partitions(&progress))
             }));
-            if let Some(failure) = unanswered(&admin, &progress) {
+            if let Some(failure) = unknown_end_failure(&admin, &progress) {
                 outcome.failed(failure);
             }
         }

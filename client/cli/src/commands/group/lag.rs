@@ -10,7 +10,7 @@ use protocol::extension::Backlog;
 use protocol::ids::TopicName;
 
 use super::backlog::{BACKLOG_COLUMNS, backlog_cells, backlogs};
-use super::progress::{Progress, unanswered};
+use super::progress::{Progress, unknown_end_failure};
 use super::with_nearest;
 use crate::args::DurationArg;
 use crate::brokers::BrokerArgs;
@@ -91,7 +91,7 @@ const TOPICS: &[Column] = &{
 
 /// The total lag of several partitions.
 #[derive(Clone, Copy, Debug, Default)]
-struct Sum {
+struct LagTotals {
     partitions: usize,
     /// The number of partitions with an unknown lag. The numbers below exclude them.
     unknown: usize,
@@ -99,7 +99,7 @@ struct Sum {
     worst: i64,
 }
 
-impl Sum {
+impl LagTotals {
     fn add(&mut self, line: &Progress<'_>) {
         self.partitions += 1;
         match line.lag() {
@@ -181,7 +181,7 @@ impl Lag {
         let mut outcome = Outcome::default();
         let mut names = self.groups.clone();
         if names.is_empty() {
-            let known = outcome.known(admin.known_groups().await?);
+            let known = outcome.record_partial(admin.known_groups().await?);
             names.extend(known.into_iter().map(|one| one.group));
         }
         let backlogs = backlogs(admin, &self.groups).await;
@@ -194,8 +194,8 @@ impl Lag {
                     continue;
                 }
             };
-            let mut all = Sum::default();
-            let mut topics: BTreeMap<TopicName, Sum> = BTreeMap::new();
+            let mut all = LagTotals::default();
+            let mut topics: BTreeMap<TopicName, LagTotals> = BTreeMap::new();
             let Some(lines) = outcome.record(Progress::of(admin, &group).await) else { continue };
             for line in &lines {
                 all.add(line);
@@ -229,7 +229,7 @@ impl Lag {
             }
             let excess = self.max.and_then(|max| all.excess(&name, max));
             let excess = excess.or_else(|| too_old(&name, worst.as_ref(), self.max_age?));
-            if let Some(failure) = excess.or_else(|| unanswered(admin, &lines)) {
+            if let Some(failure) = excess.or_else(|| unknown_end_failure(admin, &lines)) {
                 outcome.failed(failure);
             }
         }
@@ -247,8 +247,8 @@ mod tests {
     fn an_unknown_lag_is_not_accepted() {
         // Regression test: `--max 0` accepted groups without committed offsets, or with leaderless
         // partitions.
-        let known = Sum { partitions: 2, lag: 5, worst: 3, ..Sum::default() };
-        let unknown = Sum { unknown: 1, ..known };
+        let known = LagTotals { partitions: 2, lag: 5, worst: 3, ..LagTotals::default() };
+        let unknown = LagTotals { unknown: 1, ..known };
         assert_eq!((known.excess("g", 5), known.of_all(known.lag)), (None, Some(5)));
         assert_eq!(unknown.of_all(unknown.lag), None);
         for (sum, max) in [(known, 4), (unknown, 5), (unknown, 4)] {

@@ -39,7 +39,7 @@ impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut listing = Listing::new(COLUMNS);
         let mut outcome = Outcome::default();
-        for group in outcome.known(self.brokers.admin()?.known_groups().await?) {
+        for group in outcome.record_partial(self.brokers.admin()?.known_groups().await?) {
             let state = group.state.as_deref();
             let in_state =
                 |wanted: &String| state.is_some_and(|state| state.eq_ignore_ascii_case(wanted));

@@ -69,17 +69,17 @@ pub(super) async fn plan(
             Target::Offsets(offsets) => offsets.get(of).copied(),
         };
         let Some(requested) = requested else { continue };
-        let (to, note) = within(requested, start, end);
+        let (to, note) = clamp_offset(requested, start, end);
         moves.push(Move { partition: of.clone(), from, to, note });
     }
     Ok(moves)
 }
 
-fn within(requested: Offset, start: Offset, end: Offset) -> (Offset, Option<&'static str>) {
+fn clamp_offset(requested: Offset, start: Offset, end: Offset) -> (Offset, Option<&'static str>) {
     match requested {
         early if early < start => (start, Some("limited to the start offset")),
         late if late > end => (end, Some("limited to the end offset")),
-        fine => (fine, None),
+        in_range => (in_range, None),
     }
 }
 
@@ -123,8 +123,8 @@ mod tests {
     fn new_offsets_stay_within_the_partition() {
         let start = Offset(5);
         let end = Offset(10);
-        assert_eq!(within(Offset(3), start, end).0, Offset(5));
-        assert_eq!(within(Offset(11), start, end).0, Offset(10));
-        assert_eq!(within(Offset(10), start, end), (Offset(10), None));
+        assert_eq!(clamp_offset(Offset(3), start, end).0, Offset(5));
+        assert_eq!(clamp_offset(Offset(11), start, end).0, Offset(10));
+        assert_eq!(clamp_offset(Offset(10), start, end), (Offset(10), None));
     }
 }

@@ -31,17 +31,17 @@ pub(crate) struct Progress<'a> {
 impl<'a> Progress<'a> {
     /// Returns the progress in each partition that is assigned or has a committed offset.
     pub(crate) async fn of(admin: &Admin, group: &'a GroupDescription) -> Result<Vec<Self>, Error> {
-        let (committed, shared) = if group.is_share() {
+        let (committed, share_offsets) = if group.is_share() {
             (GroupOffsets::new(), admin.share_offsets(&group.group).await?)
         } else {
             (admin.committed_offsets(&group.group).await?, BTreeMap::new())
         };
-        let mut readers: BTreeMap<&TopicPartition, &GroupMember> = BTreeMap::new();
+        let mut owners: BTreeMap<&TopicPartition, &GroupMember> = BTreeMap::new();
         for member in &group.members {
-            readers.extend(member.assignment.iter().map(|partition| (partition, member)));
+            owners.extend(member.assignment.iter().map(|partition| (partition, member)));
         }
         let partitions: BTreeSet<&TopicPartition> =
-            readers.keys().copied().chain(committed.keys()).chain(shared.keys()).collect();
+            owners.keys().copied().chain(committed.keys()).chain(share_offsets.keys()).collect();
         let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
         let cluster = admin.cluster();
         let wanted = TopicSelection::Topics(Vec::from_iter(topics));
@@ -54,9 +54,9 @@ impl<'a> Progress<'a> {
         let offset_bounds = admin.offset_bounds(online).await?;
         let line = |partition: &TopicPartition| Self {
             committed: committed.get(partition).cloned().flatten(),
-            unfinished: shared.get(partition).and_then(|offset| offset.lag),
+            unfinished: share_offsets.get(partition).and_then(|offset| offset.lag),
             bounds: offset_bounds.get(partition).copied().unwrap_or_default(),
-            member: readers.get(partition).copied(),
+            member: owners.get(partition).copied(),
             partition: partition.clone(),
         };
         Ok(partitions.into_iter().map(line).collect())
@@ -83,7 +83,7 @@ pub(crate) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
 }
 
 /// Returns a failure if the end of a partition is unknown, unless it is deleted or hidden by ACLs.
-pub(super) fn unanswered(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
+pub(super) fn unknown_end_failure(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
     let view = admin.cluster().view();
     let unknown = lines.iter().filter(|line| line.bounds.end.is_none());
     let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some());

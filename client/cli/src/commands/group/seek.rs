@@ -74,7 +74,7 @@ const COLUMNS: &[Column] = &[
 impl Seek {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let is_share = self.check_idle(&admin).await?;
+        let is_share = self.check_inactive(&admin).await?;
         let prior = match admin.positions(&self.group, is_share).await {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => GroupOffsets::new(),
             prior => prior?,
@@ -98,7 +98,7 @@ impl Seek {
 
     /// Checks that the group has no members, and returns whether it is a share group. An unknown
     /// group is accepted if topics are given, since the change creates it.
-    async fn check_idle(&self, admin: &Admin) -> Result<bool, Failure> {
+    async fn check_inactive(&self, admin: &Admin) -> Result<bool, Failure> {
         let cannot = || Failure::failed(format!("cannot move group \"{}\"", self.group));
         match admin.describe_any_group(&self.group).await {
             Ok(group) if !group.members.is_empty() => {
@@ -122,11 +122,11 @@ impl Seek {
         if let Some(group) = &self.to_group {
             let is_share =
                 admin.describe_any_group(group).await.is_ok_and(|group| group.is_share());
-            let theirs = offsets(&admin.positions(group, is_share).await?);
-            if theirs.is_empty() {
+            let source_offsets = offsets(&admin.positions(group, is_share).await?);
+            if source_offsets.is_empty() {
                 return Err(Failure::missing(format!("group \"{group}\" has no offsets")));
             }
-            return Ok(Target::Offsets(theirs));
+            return Ok(Target::Offsets(source_offsets));
         }
         if let Some(path) = &self.to_file {
             return read_file(path).map(Target::Offsets);
@@ -181,7 +181,7 @@ fn offsets(committed: &GroupOffsets) -> BTreeMap<TopicPartition, Offset> {
 }
 
 fn listing(moves: &[Move]) -> Listing {
-    let mut listing = Listing::new(COLUMNS).whole();
+    let mut listing = Listing::new(COLUMNS).unabridged();
     for m in moves {
         listing.row([
             (&m.partition.topic).into(),

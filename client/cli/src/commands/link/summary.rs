@@ -24,10 +24,10 @@ pub(super) fn topic_problem(topic: &LinkedTopicDescription) -> Option<String> {
         let indexes = [first].into_iter().chain(alike).map(|index| index.to_string());
         format!("partition {}: {problem}", shortened(indexes.collect()).join(", "))
     });
-    let silent = Some(unreported(topic)).filter(|count| *count > 0).map(|count| {
+    let waiting_for_leaders = Some(unreported(topic)).filter(|count| *count > 0).map(|count| {
         format!("waiting for the leaders of {count} of {} partitions", topic.partition_count)
     });
-    topic.stopped.clone().or(of_partitions).or(silent)
+    topic.stopped.clone().or(of_partitions).or(waiting_for_leaders)
 }
 
 fn unreported(topic: &LinkedTopicDescription) -> usize {

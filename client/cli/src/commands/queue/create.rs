@@ -104,11 +104,11 @@ impl Create {
             dead_letters.warn_of_limits();
         }
         self.configure(&admin, &missing, false).await?;
-        let starts = value(RESET) == Some("earliest");
-        if starts {
+        let starts_at_earliest = value(RESET) == Some("earliest");
+        if starts_at_earliest {
             admin.cluster().retrying(|| self.start(&admin, &name)).await?;
         }
-        self.print(out, is_new, starts, &missing)
+        self.print(out, is_new, starts_at_earliest, &missing)
     }
 
     fn group(&self) -> &str {
@@ -142,7 +142,7 @@ impl Create {
             Err(error) if error.kind() == Kind::NotFound => {
                 match admin.describe_share_groups(&[id]).await?.pop() {
                     Some((_, Err(error))) if error.kind() != Kind::NotFound => {
-                        Err(Failure::from(error).so("the cluster offers no share groups"))
+                        Err(Failure::from(error).context("the cluster offers no share groups"))
                     }
                     _ => Ok(true),
                 }
@@ -151,8 +151,8 @@ impl Create {
         }
     }
 
-    /// Returns the settings that the group lacks. An option must not contradict one that it has,
-    /// and a default yields to it.
+    /// Returns the settings that the group lacks. Fails if an option contradicts an existing
+    /// setting. An existing setting takes precedence over a default.
     async fn missing_settings(&self, admin: &Admin, current: &Settings) -> Result<Values, Failure> {
         let mut values = self.given()?;
         for (key, value) in &values {
@@ -168,7 +168,7 @@ impl Create {
             match current.own(key) {
                 _ if values.contains_key(key) => {}
                 Some(own) if own != default => print_note(format!("the group keeps {key}={own}")),
-                None if !current.knows(key) => {
+                None if !current.has_key(key) => {
                     print_note(format!(
                         "warning: the cluster has no {key}, so the queue goes without it"
                     ));
@@ -203,14 +203,19 @@ impl Create {
         Ok(values)
     }
 
-    async fn configure(&self, admin: &Admin, values: &Values, is_check: bool) -> Result<(), Error> {
+    async fn configure(
+        &self,
+        admin: &Admin,
+        values: &Values,
+        validate_only: bool,
+    ) -> Result<(), Error> {
         if values.is_empty() {
             return Ok(());
         }
         let set =
             |(key, value): (&String, &String)| (key.clone(), ConfigChange::Set(value.clone()));
         let changes = Vec::from_iter(values.iter().map(set));
-        admin.alter_configs(&self.resource(), &changes, is_check).await
+        admin.alter_configs(&self.resource(), &changes, validate_only).await
     }
 
     /// Puts the group at the first record of each partition in which it has no position. That
@@ -269,8 +274,8 @@ impl Create {
     }
 }
 
-/// Returns the safe settings of a group. Each end of the backoff adapts to the other one, if that
-/// is set.
+/// Returns the default settings of a queue's group. If the initial or the maximum backoff is set,
+/// the default of the other is adjusted to fit it.
 fn defaults(
     backoff_ms: Option<u64>,
     backoff_max_ms: Option<u64>,

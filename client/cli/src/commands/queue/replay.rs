@@ -148,7 +148,7 @@ impl Replay {
         for (topic, count) in &report.replayed {
             topics.row([topic.into(), (*count).into()]);
         }
-        let mut failures = Listing::new(FAILURES).whole();
+        let mut failures = Listing::new(FAILURES).unabridged();
         for failure in &report.failures {
             let topic = &failure.partition.topic;
             let index = failure.partition.partition;
@@ -203,7 +203,7 @@ async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {
     };
     aborted.map_err(|failure| {
         failure
-            .so("the replay may have left a transaction open, which holds back the queue")
+            .context("the replay may have left a transaction open, which holds back the queue")
             .advise("repeat the command, or use `sapwood txn terminate`")
     })
 }

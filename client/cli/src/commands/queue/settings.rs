@@ -13,7 +13,7 @@ impl Settings {
     }
 
     /// Returns whether the cluster has this key.
-    pub(super) fn knows(&self, key: &str) -> bool {
+    pub(super) fn has_key(&self, key: &str) -> bool {
         self.entry(key).is_some()
     }
 

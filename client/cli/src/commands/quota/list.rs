@@ -55,7 +55,7 @@ impl List {
         if self.usage {
             return self.list_usage(out).await;
         }
-        let mut listing = Listing::new(COLUMNS).whole();
+        let mut listing = Listing::new(COLUMNS).unabridged();
         for (entity, values) in self.brokers.admin()?.describe_quotas(&[]).await? {
             let named = |kind: &str| {
                 let part = entity.iter().find(|(found, _)| found == kind);
@@ -86,7 +86,7 @@ impl List {
     async fn list_usage(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut listing = Listing::new(USAGE);
         let mut outcome = Outcome::default();
-        let mut all = outcome.known(
+        let mut all = outcome.record_partial(
             self.brokers
                 .admin()?
                 .ask_all(&DescribeQuotaUsage {}, "describe the use of quotas")
@@ -110,8 +110,8 @@ impl List {
                 amount(limit),
                 amount(used),
                 Cell::from(percent)
-                    .toned((percent >= NEARLY_USED_PERCENT).then_some(Tone::Warning)),
-                Cell::span(Some(usage.throttled_ms)),
+                    .with_tone((percent >= NEARLY_USED_PERCENT).then_some(Tone::Warning)),
+                Cell::duration(Some(usage.throttled_ms)),
             ]);
         }
         self.output.print(out, &listing)?;

@@ -23,9 +23,9 @@ impl Unset {
         let entity = self.entity.entity()?;
         let filter: Vec<_> =
             entity.iter().map(|(kind, name)| (kind.clone(), Some(name.clone()))).collect();
-        let held = admin.describe_quotas(&filter).await?;
-        let held = held.into_iter().flat_map(|(_, values)| values);
-        let changes: Vec<_> = held.map(|(key, _)| (key, None)).collect();
+        let existing = admin.describe_quotas(&filter).await?;
+        let existing = existing.into_iter().flat_map(|(_, values)| values);
+        let changes: Vec<_> = existing.map(|(key, _)| (key, None)).collect();
         if changes.is_empty() {
             return Err(Failure::missing("there is no such quota")
                 .advise("`sapwood quota list` lists all quotas"));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde::Deserialize;
 
-use super::endpoint::{Endpoint, RegistryArgs, found};
+use super::endpoint::{Endpoint, RegistryArgs, none_if_not_found};
 use super::file::FileArgs;
 use super::reasons::{compatibility_page, incompatible};
 use super::subject::{SubjectArg, subject_path};
@@ -119,7 +119,7 @@ impl Check {
 
 impl Report {
     async fn read(endpoint: &Endpoint) -> Result<Self, Failure> {
-        found(endpoint.get(PATH).await)?.ok_or_else(|| {
+        none_if_not_found(endpoint.get(PATH).await)?.ok_or_else(|| {
             Failure::failed(format!("the {} cannot check itself", endpoint.name))
                 .because("only Sapwood's registry can")
                 .advise("`sapwood schema check SUBJECT FILE` works with any registry")

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use schemas::RegistryError;
 
-use super::endpoint::{Endpoint, RegistryArgs, found};
+use super::endpoint::{Endpoint, RegistryArgs, none_if_not_found};
 use super::stored::Stored;
 use super::subject::{SubjectArg, subject_path, version_path};
 use crate::complete;
@@ -50,20 +50,20 @@ impl Delete {
                 Err(error) => outcome.failed(endpoint.explain(&subject.name, error).await),
             }
         }
-        let manner = if self.permanent { " permanently" } else { "" };
+        let suffix = if self.permanent { " permanently" } else { "" };
         if !self.confirm.dry_run && !all.is_empty() {
             let names = Vec::from_iter(all.iter().map(|target| target.name.as_str())).join(", ");
-            self.confirm.ask_about(&endpoint.name, &format!("delete {names}{manner}?"))?;
+            self.confirm.ask_about(&endpoint.name, &format!("delete {names}{suffix}?"))?;
         }
         for DeletionTarget { path, name } in all {
             if self.confirm.dry_run {
-                writeln!(out, "would delete {name}{manner}")?;
+                writeln!(out, "would delete {name}{suffix}")?;
                 continue;
             }
             match self.delete(&endpoint, &path).await {
-                Ok(()) => writeln!(out, "deleted {name}{manner}")?,
+                Ok(()) => writeln!(out, "deleted {name}{suffix}")?,
                 Err(error) => {
-                    outcome.failed(Failure::from(error).so(format!("cannot delete {name}")));
+                    outcome.failed(Failure::from(error).context(format!("cannot delete {name}")));
                 }
             }
         }
@@ -93,7 +93,7 @@ impl Delete {
             return soft.map(drop);
         }
         // A permanent deletion must follow a soft one, which may have happened earlier.
-        found(soft)?;
+        none_if_not_found(soft)?;
         endpoint.call("DELETE", &format!("{path}?permanent=true"), None).await.map(drop)
     }
 }

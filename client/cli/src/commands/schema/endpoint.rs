@@ -78,8 +78,8 @@ impl Endpoint {
     ) -> Result<Value, RegistryError> {
         let call = Box::pin(self.registry.call(method, target, body));
         let Some(timeout) = self.timeout else { return call.await };
-        let late = |_| RegistryError::Failed(format!("no response within {timeout:?}"));
-        tokio::time::timeout(timeout, call).await.map_err(late)?
+        let timed_out = |_| RegistryError::Failed(format!("no response within {timeout:?}"));
+        tokio::time::timeout(timeout, call).await.map_err(timed_out)?
     }
 
     /// Reads a resource.
@@ -144,7 +144,9 @@ pub(in crate::commands) async fn explain(
 }
 
 /// Turns the error "not found" into `None`.
-pub(super) fn found<T>(result: Result<T, RegistryError>) -> Result<Option<T>, RegistryError> {
+pub(super) fn none_if_not_found<T>(
+    result: Result<T, RegistryError>,
+) -> Result<Option<T>, RegistryError> {
     match result {
         Err(RegistryError::Refused { status: 404, .. }) => Ok(None),
         other => other.map(Some),

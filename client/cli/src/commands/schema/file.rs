@@ -41,8 +41,8 @@ impl FileArgs {
         subject: &str,
         path: &Path,
     ) -> Result<Value, Failure> {
-        let unread = |error| Failure::other(&format!("read {}", path.display()), &error);
-        let text = read(path).map_err(unread)?;
+        let read_failure = |error| Failure::other(&format!("read {}", path.display()), &error);
+        let text = read(path).map_err(read_failure)?;
         let format = self.schema_type.unwrap_or_else(|| guess(path, &text));
         let mut references = Vec::new();
         for (name, to) in &self.references {
@@ -78,8 +78,8 @@ fn read(path: &Path) -> io::Result<String> {
     Ok(text)
 }
 
-/// Guesses the format of a schema. Avro files are often named `.json`, so that name only settles a
-/// tie.
+/// Guesses the format of a schema. Avro files are often named `.json`, so that name only decides
+/// ambiguous cases.
 fn guess(path: &Path, text: &str) -> Format {
     let extension = path.extension().and_then(|extension| extension.to_str());
     match (extension, serde_json::from_str::<Value>(text)) {

@@ -7,7 +7,7 @@ use futures::{StreamExt, stream};
 use regex::Regex;
 use schemas::RegistryError;
 
-use super::endpoint::{Endpoint, READS_AT_ONCE, RegistryArgs, found};
+use super::endpoint::{Endpoint, READS_AT_ONCE, RegistryArgs, none_if_not_found};
 use super::stored::Stored;
 use super::subject::VersionArg;
 use crate::failure::{Failure, Outcome};
@@ -64,9 +64,10 @@ impl List {
         let mut listing = Listing::new(COLUMNS);
         let mut outcome = Outcome::default();
         for (subject, rows) in subjects.iter().zip(results) {
-            let unread = |error| Failure::from(error).so(format!("cannot read \"{subject}\""));
+            let read_failure =
+                |error| Failure::from(error).context(format!("cannot read \"{subject}\""));
             // A subject may have been deleted in the meantime.
-            let rows = outcome.record(found(rows).map_err(unread)).flatten();
+            let rows = outcome.record(none_if_not_found(rows).map_err(read_failure)).flatten();
             for row in rows.into_iter().flatten() {
                 listing.row(row);
             }
@@ -82,7 +83,7 @@ impl List {
     ) -> Result<Vec<[Cell; 6]>, RegistryError> {
         let all = endpoint.versions(subject, self.deleted).await?;
         let live = if self.deleted {
-            found(endpoint.versions(subject, false).await)?.unwrap_or_default()
+            none_if_not_found(endpoint.versions(subject, false).await)?.unwrap_or_default()
         } else {
             all.clone()
         };

@@ -26,7 +26,7 @@ pub(super) fn incompatible(subject: &str) -> Failure {
 }
 
 fn reasons(response: &Value) -> Listing {
-    let mut listing = Listing::new(COLUMNS).whole();
+    let mut listing = Listing::new(COLUMNS).unabridged();
     if let Some(reasons) = response["reasons"].as_array() {
         for reason in reasons {
             let keys = ["version", "path", "description", "kind"];

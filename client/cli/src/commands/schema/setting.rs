@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use schemas::{RegistryError, escape};
 use serde_json::{Map, Value};
 
-use super::endpoint::{Endpoint, found};
+use super::endpoint::{Endpoint, none_if_not_found};
 
 /// The fields of a setting, as a registry returns them.
 pub(super) type Fields = Map<String, Value>;
@@ -53,7 +53,7 @@ impl Setting {
         inherits: bool,
     ) -> Result<Option<Fields>, RegistryError> {
         let target = format!("{}?defaultToGlobal={inherits}", self.path(scope));
-        let fields: Option<Fields> = found(endpoint.get(&target).await)?;
+        let fields: Option<Fields> = none_if_not_found(endpoint.get(&target).await)?;
         Ok(fields.map(|fields| fields.into_iter().filter(|(_, value)| !value.is_null()).collect()))
     }
 
@@ -83,7 +83,7 @@ impl Setting {
             // Not every registry can delete its global mode.
             return self.write(endpoint, None, self.initial(), false).await;
         }
-        found(endpoint.call("DELETE", &self.path(scope), None).await).map(drop)
+        none_if_not_found(endpoint.call("DELETE", &self.path(scope), None).await).map(drop)
     }
 
     fn key(self) -> &'static str {

@@ -78,7 +78,7 @@ impl Top {
         clients.retain(|client| {
             client.is_notable() && client.connections > 0 || client.bytes() != (0, 0)
         });
-        let backlogs = outcome.known(
+        let backlogs = outcome.record_partial(
             admin.ask_all(&DescribeBacklogs::default(), "describe the lag of groups").await?,
         );
         let mut by_group = BTreeMap::<&str, Vec<&Backlog>>::new();

@@ -23,7 +23,8 @@ const PANICKED: i32 = 101;
 
 /// The terminal, from [`Screen::open`] until this is dropped.
 pub(super) struct Screen {
-    /// Its own `drop` would panic if the window has been closed. [`leave`] does the same work.
+    /// Its own `drop` would panic if the window has been closed. [`restore_terminal`] does the same
+    /// work.
     terminal: ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>,
     events: mpsc::Receiver<event::Event>,
     stop: Signals,
@@ -66,7 +67,7 @@ impl Screen {
             quit: signal(SignalKind::quit())?,
             resume: signal(SignalKind::from_raw(process::Signal::CONT.as_raw()))?,
         };
-        leave_on_panic();
+        restore_on_panic();
         // `draw` decides about colours, because `--color` overrides NO_COLOR.
         style::force_color_output(true);
         screen.enter()?;
@@ -98,21 +99,21 @@ impl Screen {
             _ = self.hangup.recv() => Event::Quit,
             _ = self.quit.recv() => Event::Quit,
             _ = self.resume.recv() => Event::Repaint,
-            event = typed(&mut self.events) => event,
+            event = next_terminal_event(&mut self.events) => event,
         }
     }
 
     /// Returns the terminal to the shell, and stops the job until the shell continues it. Without
     /// job control, it does not stop.
     pub(super) fn suspend(&mut self) -> io::Result<()> {
-        leave();
+        restore_terminal();
         kill_current_process_group(process::Signal::TSTP)?;
         self.enter()
     }
 
     /// Sets the terminal's modes again, and lets the next frame draw every cell.
     pub(super) fn repaint(&mut self) -> io::Result<()> {
-        leave();
+        restore_terminal();
         self.enter()
     }
 
@@ -127,12 +128,12 @@ impl Screen {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        leave();
+        restore_terminal();
     }
 }
 
 /// Restores the terminal, unless it is gone or has been restored already.
-fn leave() {
+fn restore_terminal() {
     if terminal::is_raw_mode_enabled().unwrap_or(true) {
         let _ = execute!(io::stdout(), LeaveAlternateScreen, Show);
         let _ = terminal::disable_raw_mode();
@@ -141,31 +142,31 @@ fn leave() {
 
 /// Lets a panic on any thread restore the terminal, print its message where it stays visible, and
 /// end the process.
-fn leave_on_panic() {
+fn restore_on_panic() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        leave();
+        restore_terminal();
         print(panic);
         std::process::exit(PANICKED);
     }));
 }
 
-/// Waits for an event of the terminal that has a meaning.
-async fn typed(events: &mut mpsc::Receiver<event::Event>) -> Event {
+/// Waits for an event of the terminal that the screen handles.
+async fn next_terminal_event(events: &mut mpsc::Receiver<event::Event>) -> Event {
     loop {
-        let meaning = match events.recv().await {
+        let relevant = match events.recv().await {
             None => Some(Event::Quit),
             Some(event::Event::Resize(..)) => Some(Event::Resize),
-            Some(event::Event::Key(key)) => meaning(key),
+            Some(event::Event::Key(key)) => event_of_key(key),
             Some(_) => None,
         };
-        if let Some(event) = meaning {
+        if let Some(event) = relevant {
             return event;
         }
     }
 }
 
-fn meaning(key: KeyEvent) -> Option<Event> {
+fn event_of_key(key: KeyEvent) -> Option<Event> {
     match (key.modifiers.contains(KeyModifiers::CONTROL), key.code) {
         // A terminal sends Ctrl-\ as Ctrl-4.
         (true, KeyCode::Char('c' | '4' | '\\')) => Some(Event::Quit),

@@ -33,13 +33,15 @@ pub(super) async fn run(brokers: &BrokerArgs, interval: Duration) -> Result<(), 
     let mut ticks = tokio::time::interval(interval.min(TICK_MAX));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
 
-    let mut screen = Screen::open().map_err(|error| lost(&error))?;
+    let mut screen = Screen::open().map_err(|error| terminal_failure(&error))?;
     while !app.has_quit {
-        screen.draw(|frame| draw::draw(frame, &mut app)).map_err(|error| lost(&error))?;
+        screen
+            .draw(|frame| draw::draw(frame, &mut app))
+            .map_err(|error| terminal_failure(&error))?;
         interest.send_replace(app.interest());
         tokio::select! {
             biased;
-            event = screen.next() => handle(&event, &mut app, &mut screen).map_err(|error| lost(&error))?,
+            event = screen.next() => handle(&event, &mut app, &mut screen).map_err(|error| terminal_failure(&error))?,
             Some(report) = reports.recv() => app.handle_report(report, Instant::now()),
             error = &mut polling => return Err(error.into()),
             _ = ticks.tick() => app.handle_tick(Instant::now()),
@@ -61,7 +63,7 @@ fn handle(event: &Event, app: &mut App, screen: &mut Screen) -> io::Result<()> {
 }
 
 /// Converts an error of the terminal. A closed window does not count as a failure.
-fn lost(error: &io::Error) -> Failure {
+fn terminal_failure(error: &io::Error) -> Failure {
     match Errno::from_io_error(error) {
         Some(Errno::IO) => Failure::silent(Exit::Done),
         _ => Failure::other("use the terminal", error).advise("--once prints plain tables"),

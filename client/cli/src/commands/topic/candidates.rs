@@ -27,24 +27,25 @@ pub(super) async fn list(
 ) -> Listing {
     let mut ends: BTreeMap<(TopicPartition, NodeId), LogEnd> = BTreeMap::new();
     for broker in view.brokers.keys() {
-        let kept: Vec<TopicPartition> =
+        let hosted: Vec<TopicPartition> =
             partitions.iter().filter(|of| replicas(view, of).contains(broker)).cloned().collect();
-        if kept.is_empty() {
+        if hosted.is_empty() {
             continue;
         }
         // The state column shows which brokers did not respond.
-        let dirs = admin.log_dirs_with(*broker, &kept).await.unwrap_or_default();
-        for held in dirs.into_iter().filter_map(|(_, dir)| dir.ok()).flat_map(|dir| dir.partitions)
+        let dirs = admin.log_dirs_with(*broker, &hosted).await.unwrap_or_default();
+        for replica in
+            dirs.into_iter().filter_map(|(_, dir)| dir.ok()).flat_map(|dir| dir.partitions)
         {
-            ends.extend(held.end.map(|end| ((held.partition, *broker), end)));
+            ends.extend(replica.end.map(|end| ((replica.partition, *broker), end)));
         }
     }
-    let mut listing = Listing::new(COLUMNS).whole();
+    let mut listing = Listing::new(COLUMNS).unabridged();
     for of in partitions {
         let known = |id: &NodeId| ends.get(&(of.clone(), *id)).copied();
         let all = replicas(view, of);
         let best = all.iter().filter_map(known).max();
-        // Empty logs know nothing about the records that the partition had.
+        // The high watermark of an empty log does not show which records the partition had.
         let with_records = all.iter().filter_map(known).filter(|end| end.offset.get() > 0);
         let high_watermark = with_records.map(|end| end.high_watermark).max();
         for id in all {
@@ -56,7 +57,7 @@ pub(super) async fn list(
                 None => "down",
             };
             let lost = end.zip(high_watermark);
-            let lost = lost.map(|(end, mark)| (mark.get() - end.offset.get()).max(0));
+            let lost = lost.map(|(end, watermark)| (watermark.get() - end.offset.get()).max(0));
             listing.row([
                 Cell::from(of.to_string()),
                 (*id).into(),

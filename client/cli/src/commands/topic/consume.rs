@@ -28,7 +28,7 @@ use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::format::Format;
 use crate::terminal::print_note;
-use crate::unprinted::put_back;
+use crate::unprinted::seek_back;
 
 /// The time limit of one poll. The output is flushed at least this often.
 const POLL: Duration = Duration::from_secs(1);
@@ -147,15 +147,15 @@ impl Consume {
                 biased;
                 () = decoding.prepare(&records) => {}
                 _ = signals.next() => {
-                    put_back(consumer, &records);
+                    seek_back(consumer, &records);
                     return Ok(());
                 }
             }
             match self.print_all(&records, decoding, &matches, format, &mut remaining, out) {
-                Ok(skipped) => put_back(consumer, skipped),
+                Ok(skipped) => seek_back(consumer, skipped),
                 Err(error) => {
                     // There is no way to know how much of the output was written.
-                    put_back(consumer, &records);
+                    seek_back(consumer, &records);
                     return Err(error.into());
                 }
             }

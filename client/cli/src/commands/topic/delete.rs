@@ -79,7 +79,7 @@ async fn purge(admin: &Admin, deleted: BTreeSet<TopicId>) -> Result<(), Failure>
     match admin.purge_topics(deleted).await {
         Err(error) if error.code() != Some(ErrorCode::UnsupportedVersion) => {
             Err(Failure::from(error)
-                .so("the topics are deleted, but their records may still be on disk")
+                .context("the topics are deleted, but their records may still be on disk")
                 .advise("erase them with `sapwood topic purge`"))
         }
         _ => Ok(()),

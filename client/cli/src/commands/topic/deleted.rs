@@ -137,7 +137,7 @@ impl Undelete {
         writeln!(out, "its retention.ms applies again in an hour, or when you change it")?;
         out.flush()?;
         let unavailable = |error| {
-            Failure::from(error).so(format!("topic \"{name}\" is back, but not all of its partitions are available")).advise(format!(
+            Failure::from(error).context(format!("topic \"{name}\" is back, but not all of its partitions are available")).advise(format!(
                 "start any brokers that are down, and free any disk that is full. If no broker has a complete copy, accept the loss with `sapwood topic elect --unclean {name}`"
             ))
         };

@@ -15,7 +15,7 @@ use protocol::ids::TopicPartition;
 use super::{Selection, facts, uploads, with_nearest};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
-use crate::commands::health_report::Collected;
+use crate::commands::health_report::PipelineReports;
 use crate::failure::{Exit, Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, Tone};
 
@@ -87,7 +87,9 @@ impl Describe {
             let page = self.page(&admin, topic, &mut outcome).await?;
             if pipelines.is_none() && self.shows_last_write() {
                 pipelines = Some(
-                    Collected::ask_with(&admin, view.brokers.keys().copied(), &request).await.facts,
+                    PipelineReports::ask_with(&admin, view.brokers.keys().copied(), &request)
+                        .await
+                        .facts,
                 );
             }
             pages.push(with_last_write(
@@ -126,7 +128,7 @@ impl Describe {
                 // Producers and consumers need no permission for the settings, and can still see
                 // the partitions.
                 Err(failure) if failure.exit() == Exit::Denied && !self.configs => {
-                    outcome.failed(failure.so("the output is incomplete"));
+                    outcome.failed(failure.context("the output is incomplete"));
                 }
                 Err(failure) => return Err(failure),
             }
@@ -187,20 +189,21 @@ impl Describe {
             let traffic = on_leader.and_then(|replica| replica.traffic);
             let is_hot = traffic
                 .is_some_and(|traffic| is_hot(traffic.bytes_in, written, topic.partitions.len()));
-            let is_behind = !Replicas::of(partition).are_all_in_sync();
+            let is_under_replicated = !Replicas::of(partition).are_all_in_sync();
             let row = [
                 partition.index.into(),
                 partition.leader.into(),
                 partition.leader_epoch.into(),
                 partition.replicas.as_slice().into(),
-                Cell::from(partition.in_sync.as_slice()).toned(is_behind.then_some(Tone::Warning)),
+                Cell::from(partition.in_sync.as_slice())
+                    .with_tone(is_under_replicated.then_some(Tone::Warning)),
                 partition.offline.as_slice().into(),
                 start.into(),
                 stable.get(&of).copied().into(),
                 end.into(),
                 Cell::bytes(on_leader.map(|replica| replica.size_bytes)),
                 Cell::bytes(traffic.map(|traffic| traffic.bytes_in as i64))
-                    .toned(is_hot.then_some(Tone::Warning)),
+                    .with_tone(is_hot.then_some(Tone::Warning)),
                 Cell::bytes(traffic.map(|traffic| traffic.bytes_out as i64)),
             ];
             listing.row(row.into_iter().take(columns.len()));
@@ -226,8 +229,8 @@ async fn last_stable(
     Ok(listed.into_iter().filter_map(|(of, at)| Some((of, at.ok()?.offset?))).collect())
 }
 
-/// Adds the time since the last write, if the brokers know it. The plain table in a pipe keeps its
-/// lines.
+/// Adds the time since the last write, if the brokers know it. In a pipe, it needs `-o wide`, so
+/// that the default output does not change.
 fn with_last_write(page: Page, ms: Option<i64>) -> Page {
     let Some(ms) = ms else { return page };
     let cell = Cell::shown(ms, format!("{:#} ago", jiff::SignedDuration::from_secs(ms / 1000)));

@@ -80,7 +80,7 @@ impl Dump {
         let count = match &self.file {
             None => self.copy(&admin, topic, partitions, &mut decoding, out).await?,
             Some(path) => {
-                let failed = |error| self.unwritable(&error);
+                let failed = |error| self.write_failure(&error);
                 // Other users of this machine may have no permission to read the topic.
                 let file = File::options()
                     .write(true)
@@ -136,7 +136,7 @@ impl Dump {
         let remaining = Remaining { count: u64::MAX, ends: Some(ends.clone()), group: None };
         let mut writer =
             DumpWriter::new(out, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
-                .map_err(|error| self.unwritable(&error))?;
+                .map_err(|error| self.write_failure(&error))?;
         let total = left(&consumer);
         let began = Instant::now();
         let mut status = Status::default();
@@ -153,8 +153,8 @@ impl Dump {
                 }
                 is_match
             });
-            for some in records.chunk_by(|one, other| one.partition == other.partition) {
-                self.write(some, &mut writer)?;
+            for chunk in records.chunk_by(|one, other| one.partition == other.partition) {
+                self.write(chunk, &mut writer)?;
             }
             if let Some(why) = stall.check(&consumer, Some(&ends)) {
                 return Err(Stall::failure("the dump is incomplete", why));
@@ -163,7 +163,7 @@ impl Dump {
                 status.show(format!("dumped {} of {total} offsets", total - left(&consumer)));
             }
         }
-        let count = writer.finish().map_err(|error| self.unwritable(&error))?;
+        let count = writer.finish().map_err(|error| self.write_failure(&error))?;
         Ok(usize::try_from(count).unwrap_or(usize::MAX))
     }
 
@@ -177,7 +177,8 @@ impl Dump {
         let mut starts =
             offsets(admin, partitions, OffsetAt::Start, Isolation::ReadCommitted).await?;
         // These come first, so that records that arrive in between do not seem to be held back.
-        let written = offsets(admin, partitions, OffsetAt::End, Isolation::ReadUncommitted).await?;
+        let high_watermarks =
+            offsets(admin, partitions, OffsetAt::End, Isolation::ReadUncommitted).await?;
         let stable = offsets(admin, partitions, OffsetAt::End, Isolation::ReadCommitted).await?;
         let mut ends = stable.clone();
         let begin = self.offset.and_then(|range| range.begin);
@@ -202,7 +203,8 @@ impl Dump {
             }
         }
         let reached = stable.iter().filter(|(of, end)| ends[*of] == **end);
-        let waiting: i64 = reached.map(|(of, end)| (written[of].get() - end.get()).max(0)).sum();
+        let waiting: i64 =
+            reached.map(|(of, end)| (high_watermarks[of].get() - end.get()).max(0)).sum();
         if waiting > 0 {
             let why = held_back(waiting);
             print_note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
@@ -211,7 +213,7 @@ impl Dump {
     }
 
     /// Returns the failure for a write. Even a closed pipe is one, because the dump is incomplete.
-    fn unwritable(&self, error: &io::Error) -> Failure {
+    fn write_failure(&self, error: &io::Error) -> Failure {
         let target =
             self.file.as_ref().map_or("the dump".into(), |path| path.display().to_string());
         Failure::failed(format!("cannot write {target}")).because(error.to_string())
@@ -242,7 +244,7 @@ impl Dump {
                 .map_err(|error| Failure::other("encode records", &error))?;
             writer
                 .append(first.partition.partition, &batch)
-                .map_err(|error| self.unwritable(&error))?;
+                .map_err(|error| self.write_failure(&error))?;
         }
         Ok(())
     }

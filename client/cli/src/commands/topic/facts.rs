@@ -187,8 +187,8 @@ pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec
         let dirs = outcome.record(dirs).unwrap_or_default();
         for dir in dirs.into_iter().filter_map(|dir| outcome.record(dir)) {
             let path = dir.path;
-            let here = dir.partitions.into_iter().filter(|on_disk| !on_disk.is_future);
-            all.extend(here.map(|on_disk| Replica { broker, dir: path.clone(), on_disk }));
+            let current = dir.partitions.into_iter().filter(|on_disk| !on_disk.is_future);
+            all.extend(current.map(|on_disk| Replica { broker, dir: path.clone(), on_disk }));
         }
     }
     Ok(all)
@@ -205,7 +205,7 @@ impl Reassignments {
     /// Fetches the reassignments, unless every replica of interest is in sync. If the request
     /// fails, for example because the user is not authorized, a replica that is being added counts
     /// as out of sync.
-    pub(crate) async fn unless(all_in_sync: bool, admin: &Admin) -> Self {
+    pub(crate) async fn fetch_unless(all_in_sync: bool, admin: &Admin) -> Self {
         if all_in_sync {
             return Self::default();
         }

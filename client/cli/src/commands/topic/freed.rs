@@ -22,13 +22,13 @@ const FREED_TIMEOUT: Duration = Duration::from_secs(15);
 type Effects = BTreeMap<(TopicPartition, NodeId), TrimEffect>;
 
 /// The prediction of the brokers for a trim.
-pub(super) struct Forecast {
+pub(super) struct TrimEstimate {
     request: PredictTrim,
     partitions: BTreeMap<(TopicId, i32), TopicPartition>,
     effects: Effects,
 }
 
-impl Forecast {
+impl TrimEstimate {
     /// Asks the brokers what these start offsets would free. Returns `None` if none of them reports
     /// it, as with Kafka.
     pub(super) async fn of(
@@ -44,9 +44,9 @@ impl Forecast {
             request.partitions.push(PlannedTrim { topic_id: id.0, partition, start: start.get() });
             partitions.insert((id, partition), of.clone());
         }
-        let mut forecast = Self { request, partitions, effects: Effects::new() };
-        forecast.effects = forecast.ask(admin).await?;
-        Some(forecast)
+        let mut estimate = Self { request, partitions, effects: Effects::new() };
+        estimate.effects = estimate.ask(admin).await?;
+        Some(estimate)
     }
 
     async fn ask(&self, admin: &Admin) -> Option<Effects> {
@@ -74,21 +74,21 @@ impl Forecast {
     ) -> Option<String> {
         self.partitions.retain(|_, of| trimmed.contains(of));
         let pending = |effects: &Effects| sum(effects.values().map(|effect| effect.freed_bytes));
-        let mut now = self.ask(admin).await?;
+        let mut current = self.ask(admin).await?;
         let wait = async {
-            while pending(&now) > 0 {
+            while pending(&current) > 0 {
                 sleep(PAUSE).await;
                 let Some(later) = self.ask(admin).await else { break };
-                now = later;
+                current = later;
             }
         };
         let _ = timeout(FREED_TIMEOUT, wait).await;
-        let freed = sum(now.iter().filter_map(|(replica, effect)| {
+        let freed = sum(current.iter().filter_map(|(replica, effect)| {
             Some(self.effects.get(replica)?.deleted_bytes.saturating_sub(effect.deleted_bytes))
         }));
         let amount = amount(freed, &self.effects);
-        let remainder = remainder(freed, &now);
-        Some(match pending(&now) {
+        let remainder = remainder(freed, &current);
+        Some(match pending(&current) {
             0 => format!("freed {amount}{remainder}"),
             more => format!("freed {amount} so far, and {} will follow{remainder}", size(more)),
         })

@@ -104,7 +104,7 @@ impl List {
         let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
         let is_irrelevant = !(self.under_replicated || self.under_min_isr || self.at_min_isr)
             || partitions.all(|partition| Replicas::of(partition).are_all_in_sync());
-        let reassignments = Reassignments::unless(is_irrelevant, admin).await;
+        let reassignments = Reassignments::fetch_unless(is_irrelevant, admin).await;
         let any = |topic: &Topic, test: &dyn Fn(Replicas<'_>) -> bool| {
             topic.partitions.iter().any(|one| test(reassignments.replicas(topic, one)))
         };
@@ -153,7 +153,7 @@ fn partitions(topic: &Topic) -> Cell {
         0 => count.into(),
         offline => Cell::from(count)
             .on_terminal(format!("{offline} of {count} offline"))
-            .toned(Some(Tone::Bad)),
+            .with_tone(Some(Tone::Bad)),
     }
 }
 

@@ -82,7 +82,8 @@ impl Load {
         Ok(DumpReader::new(input)?)
     }
 
-    /// Reads the whole dump, and returns its records and partitions, as words.
+    /// Reads the whole dump, and returns its numbers of records and of partitions, formatted for a
+    /// message.
     fn verify(&self) -> Result<(String, String), Failure> {
         let mut reader = self.open()?;
         let mut progress = Progress::over(self.file.as_deref());
@@ -97,8 +98,8 @@ impl Load {
         ))
     }
 
-    /// Makes sure that the topic can take the records unchanged, and returns the options for
-    /// writing to it.
+    /// Makes sure that the topic accepts the records unchanged, and returns the options for writing
+    /// to it.
     async fn prepare(
         &self,
         admin: &Admin,

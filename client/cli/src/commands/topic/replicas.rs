@@ -28,12 +28,13 @@ pub(crate) async fn replicate(
         if !view.topics.contains_key(name) {
             return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
         }
-        planner.replicate(name, factor).map_err(|stuck| {
+        planner.replicate(name, factor).map_err(|unplaced| {
             let why = match view.brokers.len() {
                 live if live < factor => format!("each needs its own broker; live brokers: {live}"),
-                _ => format!("no other live broker that is not cordoned has space for {stuck}"),
+                _ => format!("no other live broker that is not cordoned has space for {unplaced}"),
             };
-            Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
+            Failure::usage(format!("topic \"{name}\" cannot have {}", describe_factor(factor)))
+                .because(why)
         })?;
     }
     let moves = planner.moves();
@@ -46,9 +47,15 @@ pub(crate) async fn replicate(
     }
     for name in names {
         match (changed.contains(name), dry_run) {
-            (false, _) => writeln!(out, "topic \"{name}\" already has {}", counted(factor))?,
-            (true, true) => writeln!(out, "would change topic \"{name}\" to {}", counted(factor))?,
-            (true, false) => writeln!(out, "changed topic \"{name}\" to {}", counted(factor))?,
+            (false, _) => {
+                writeln!(out, "topic \"{name}\" already has {}", describe_factor(factor))?
+            }
+            (true, true) => {
+                writeln!(out, "would change topic \"{name}\" to {}", describe_factor(factor))?
+            }
+            (true, false) => {
+                writeln!(out, "changed topic \"{name}\" to {}", describe_factor(factor))?
+            }
         }
     }
     if let Some(name) =
@@ -62,7 +69,7 @@ pub(crate) async fn replicate(
     Ok(())
 }
 
-fn counted(factor: usize) -> String {
+fn describe_factor(factor: usize) -> String {
     match factor {
         1 => "1 replica per partition".into(),
         more => format!("{more} replicas per partition"),

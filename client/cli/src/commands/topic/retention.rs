@@ -51,7 +51,7 @@ pub(in crate::commands) async fn confirm_loss(
     if confirm.dry_run {
         return Ok(writeln!(out, "would delete {loss}")?);
     }
-    // A change that the brokers refuse needs no question.
+    // A change that the brokers refuse needs no confirmation.
     admin.alter_configs(first, changes, true).await?;
     confirm.ask(brokers, &format!("this change deletes {loss}. Apply it?"))
 }
@@ -224,8 +224,8 @@ async fn expired_ranges(
             bytes.zip(sizes.get(&of).copied()).filter(|(limit, size)| limit < size)
         {
             // This assumes that the records are equally large.
-            let share = (size - limit) as f64 / size as f64;
-            to = to.max(from.plus(((end.get() - from.get()) as f64 * share) as i64));
+            let fraction = (size - limit) as f64 / size as f64;
+            to = to.max(from.plus(((end.get() - from.get()) as f64 * fraction) as i64));
         }
         if to > from {
             ranges.push((of, TrimRange { from, to, end }));

@@ -9,7 +9,7 @@ use client::admin::{Admin, Isolation, OffsetAt, OffsetBounds};
 use client::cluster::ClusterView;
 use protocol::ids::{Offset, TopicPartition};
 
-use super::freed::Forecast;
+use super::freed::TrimEstimate;
 use super::selection::chosen;
 use super::{Selection, facts, require};
 use crate::args::OffsetArg;
@@ -57,9 +57,9 @@ impl Trim {
         if ranges.is_empty() {
             return Ok(writeln!(out, "there are no records to delete")?);
         }
-        let forecast =
-            Forecast::of(&admin, &view, ranges.iter().map(|(of, range)| (of, range.to))).await;
-        let prediction = forecast.as_ref().map_or(WHOLE_SEGMENTS.into(), Forecast::prediction);
+        let estimate =
+            TrimEstimate::of(&admin, &view, ranges.iter().map(|(of, range)| (of, range.to))).await;
+        let prediction = estimate.as_ref().map_or(WHOLE_SEGMENTS.into(), TrimEstimate::prediction);
         if self.confirm.dry_run {
             for (of, range) in &ranges {
                 writeln!(out, "would trim {of} from {} to {}", range.from, range.to)?;
@@ -84,8 +84,8 @@ impl Trim {
             }
         }
         out.flush()?;
-        if let Some(forecast) = forecast
-            && let Some(freed) = forecast.outcome(&admin, &done).await
+        if let Some(estimate) = estimate
+            && let Some(freed) = estimate.outcome(&admin, &done).await
         {
             writeln!(out, "{freed}")?;
         }
@@ -145,10 +145,12 @@ pub(super) async fn loss(
         Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
     let sizes = facts::sizes_with_remote(admin, &topics).await;
     let offsets = |range: &TrimRange| range.to.get() - range.from.get();
-    let share =
+    let fraction =
         |range: &TrimRange| offsets(range) as f64 / (range.end.get() - range.from.get()) as f64;
-    let bytes: f64 =
-        ranges.iter().filter_map(|(of, range)| Some(*sizes.get(of)? as f64 * share(range))).sum();
+    let bytes: f64 = ranges
+        .iter()
+        .filter_map(|(of, range)| Some(*sizes.get(of)? as f64 * fraction(range)))
+        .sum();
     let bytes =
         if sizes.is_empty() { String::new() } else { format!(" (about {})", size(bytes as u64)) };
     let committed = facts::committed(admin).await;

@@ -30,7 +30,7 @@ pub(super) async fn of_all(
     outcome: &mut Outcome,
 ) -> Vec<(NodeId, PartitionUploads)> {
     match admin.ask_all(&DescribeUploads::default(), DOING).await {
-        Ok(list) if !list.items.is_empty() => outcome.known(list),
+        Ok(list) if !list.items.is_empty() => outcome.record_partial(list),
         _ => Vec::new(),
     }
 }

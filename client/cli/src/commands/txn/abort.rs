@@ -50,9 +50,9 @@ impl Abort {
                 .advise(format!("use {topic}:0 for the first partition of \"{topic}\""))
         })?;
         let admin = self.brokers.admin()?;
-        let (transaction, known_as) = self.transaction(&admin, &of).await?;
+        let (transaction, transactional_id) = self.transaction(&admin, &of).await?;
         let what = format!("the transaction of producer {} in {of}", transaction.producer);
-        if let Some(id) = known_as {
+        if let Some(id) = transactional_id {
             // Warn even if no confirmation is required.
             print_note(format!(
                 "warning: it belongs to the transactional id \"{id}\", which may still commit it in other partitions; `{}` aborts it everywhere",

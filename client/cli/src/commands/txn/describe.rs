@@ -53,8 +53,8 @@ fn page(id: &str, described: &TransactionDescription, now: TimestampMs) -> Page 
         .fact("coordinator", described.coordinator)
         .fact("producer_id", described.producer)
         .fact("producer_epoch", described.epoch)
-        .fact("timeout_ms", Cell::span(Some(described.timeout_ms.into())))
+        .fact("timeout_ms", Cell::duration(Some(described.timeout_ms.into())))
         .fact("started", Cell::time(described.started))
-        .fact("open_for_ms", Cell::span(open_for(described, now)))
+        .fact("open_for_ms", Cell::duration(open_for(described, now)))
         .part("partitions", partitions)
 }

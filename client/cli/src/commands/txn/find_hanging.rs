@@ -65,7 +65,7 @@ impl FindHanging {
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());
-            replicated.filter(|(known, of)| self.covers(known, of)).map(|(_, of)| of)
+            replicated.filter(|(metadata, of)| self.covers(metadata, of)).map(|(_, of)| of)
         });
         let producers = admin.describe_producers(partitions).await?;
         let mut outcome = Outcome::default();
@@ -74,7 +74,7 @@ impl FindHanging {
             .filter_map(|(of, producers)| Some((of, outcome.record(producers)?)));
         let idle_since = self.open_for.as_ref().map(|idle| before_now(idle.0));
         let open = open_transactions(answered, idle_since.unwrap_or(TimestampMs(i64::MAX)));
-        let mut listing = Listing::new(COLUMNS).whole();
+        let mut listing = Listing::new(COLUMNS).unabridged();
         for hanging in admin.find_hanging(open, idle_since.unwrap_or(before_now(RECENT))).await? {
             listing.row(row(&hanging));
         }
@@ -82,9 +82,9 @@ impl FindHanging {
         outcome.done()
     }
 
-    fn covers(&self, known: &Partition, of: &TopicPartition) -> bool {
+    fn covers(&self, metadata: &Partition, of: &TopicPartition) -> bool {
         self.topic.as_ref().is_none_or(|target| target.covers(of))
-            && self.broker.is_none_or(|id| known.replicas.contains(&NodeId(id)))
+            && self.broker.is_none_or(|id| metadata.replicas.contains(&NodeId(id)))
     }
 }
 

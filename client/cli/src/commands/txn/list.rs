@@ -74,7 +74,7 @@ impl List {
             pattern: None,
         };
         let mut outcome = Outcome::default();
-        let mut listed = outcome.known(admin.known_transactions(&filter).await?);
+        let mut listed = outcome.record_partial(admin.known_transactions(&filter).await?);
         listed.retain(|one| self.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&one.id)));
         listed.sort_by(|a, b| a.id.cmp(&b.id));
         let described = if self.output.is_names() {
@@ -91,7 +91,7 @@ impl List {
                 one.producer.into(),
                 one.state.as_str().into(),
                 one.coordinator.into(),
-                Cell::span(open_for),
+                Cell::duration(open_for),
             ]);
         }
         self.output.print(out, &listing)?;

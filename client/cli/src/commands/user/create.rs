@@ -25,8 +25,8 @@ impl Create {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let user = &self.user;
-        let known = admin.describe_users(&[user]).await?;
-        if known.iter().any(|(_, known)| known.is_ok()) {
+        let credentials = admin.describe_users(&[user]).await?;
+        if credentials.iter().any(|(_, credentials)| credentials.is_ok()) {
             return Err(Failure::existing(format!("user \"{user}\" already exists")).advise(
                 format!("`{}` changes the password", command_line("sapwood user passwd", user, "")),
             ));

@@ -29,14 +29,15 @@ impl Delete {
             self.confirm.ask(&self.brokers, &format!("delete {}?", names.join(", ")))?;
         }
         let mut outcome = Outcome::default();
-        for (user, known) in admin.describe_users(&names).await? {
-            let deleted = match known {
+        for (user, credentials) in admin.describe_users(&names).await? {
+            let deleted = match credentials {
                 Ok(_) if self.confirm.dry_run => {
                     writeln!(out, "would delete user \"{user}\"")?;
                     continue;
                 }
-                Ok(known) => {
-                    let changes = known.iter().map(|(hash, _)| CredentialChange::Delete(*hash));
+                Ok(credentials) => {
+                    let changes =
+                        credentials.iter().map(|(hash, _)| CredentialChange::Delete(*hash));
                     admin.alter_user(&user, &changes.collect::<Vec<_>>()).await
                 }
                 Err(error) => Err(error),

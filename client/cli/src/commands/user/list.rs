@@ -22,8 +22,9 @@ const COLUMNS: &[Column] = &[Column::text("user"), Column::text("mechanisms")];
 impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut listing = Listing::new(COLUMNS);
-        for (user, known) in self.brokers.admin()?.describe_users(&[]).await? {
-            let mechanisms: Vec<&str> = known?.iter().map(|(hash, _)| hash.mechanism()).collect();
+        for (user, credentials) in self.brokers.admin()?.describe_users(&[]).await? {
+            let mechanisms: Vec<&str> =
+                credentials?.iter().map(|(hash, _)| hash.mechanism()).collect();
             listing.row([user.as_str().into(), mechanisms.join(",").as_str().into()]);
         }
         Ok(self.output.print(out, &listing)?)

@@ -20,15 +20,15 @@ pub struct Passwd {
     brokers: BrokerArgs,
 }
 
-const CONFIGURED: &str = "`sapwood user list` lists the users. A user in the brokers' sasl.jaas.config, such as the administrator from \
+const UNKNOWN_USER_ADVICE: &str = "`sapwood user list` lists the users. A user in the brokers' sasl.jaas.config, such as the administrator from \
                           `sapwood server secure`, can only be changed in server.properties";
 
 impl Passwd {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let user = &self.user;
-        for (_, known) in admin.describe_users(&[user]).await? {
-            known.map_err(|error| Failure::from(error).advise(CONFIGURED))?;
+        for (_, credentials) in admin.describe_users(&[user]).await? {
+            credentials.map_err(|error| Failure::from(error).advise(UNKNOWN_USER_ADVICE))?;
         }
         self.password.set(&admin, user, out).await?;
         Ok(writeln!(out, "changed the password of user \"{user}\"")?)

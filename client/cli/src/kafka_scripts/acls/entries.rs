@@ -137,7 +137,7 @@ pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Ve
     for target in targets {
         let Some(resource) = target.resource else { continue };
         let operations = if has_role {
-            of_role(parsed, resource)
+            role_operations(parsed, resource)
         } else if grantees.is_empty() {
             Vec::new()
         } else {
@@ -160,7 +160,7 @@ pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Ve
 }
 
 /// Returns the operations that producers or consumers need on a kind of resource.
-fn of_role(parsed: &Parsed, resource: ResourceType) -> Vec<Operation> {
+fn role_operations(parsed: &Parsed, resource: ResourceType) -> Vec<Operation> {
     use Operation::{Create, Describe, IdempotentWrite, Read, Write};
     let mut operations = Vec::new();
     if parsed.has(PRODUCER) {
@@ -201,11 +201,11 @@ fn operations(parsed: &Parsed, resource: ResourceType) -> Result<Vec<Operation>,
 /// Returns the allowed and denied principals, with their hosts.
 fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, JavaException> {
     let mut grantees = Vec::new();
-    for (principal_option, from, permission) in [
+    for (principal_option, host_option, permission) in [
         (ALLOW_PRINCIPAL, ALLOW_HOST, Permission::Allow),
         (DENY_PRINCIPAL, DENY_HOST, Permission::Deny),
     ] {
-        let mut hosts = parsed.texts(from);
+        let mut hosts = parsed.texts(host_option);
         if hosts.is_empty() {
             hosts.push(ANY.to_owned());
         }

@@ -141,8 +141,8 @@ async fn list(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Resul
     }
     for principal in &principals {
         output.line(format!("ACLs for principal `{principal}`"));
-        let about = found.iter().filter(|acl| acl.principal == *principal);
-        print(&about.cloned().collect::<Vec<_>>(), output);
+        let matching = found.iter().filter(|acl| acl.principal == *principal);
+        print(&matching.cloned().collect::<Vec<_>>(), output);
     }
     Ok(())
 }
@@ -151,12 +151,12 @@ async fn list(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Resul
 fn print(acls: &[Acl], output: &mut Output) {
     let same =
         |a: &Acl, b: &Acl| (a.resource, &a.name, a.pattern) == (b.resource, &b.name, b.pattern);
-    for about in acls.chunk_by(same) {
-        let entries: Vec<Entry> = about.iter().map(Entry::from).collect();
+    for matching in acls.chunk_by(same) {
+        let entries: Vec<Entry> = matching.iter().map(Entry::from).collect();
         let target = AclFilter {
-            resource: Some(about[0].resource),
-            name: Some(about[0].name.clone()),
-            pattern: PatternFilter::Of(about[0].pattern),
+            resource: Some(matching[0].resource),
+            name: Some(matching[0].name.clone()),
+            pattern: PatternFilter::Of(matching[0].pattern),
             ..AclFilter::default()
         };
         let target = format_resource(&target);

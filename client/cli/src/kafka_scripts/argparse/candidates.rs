@@ -1,7 +1,7 @@
 //! Suggestions for unknown words.
 
 /// Candidates with this edit distance or more are not suggested.
-const TOO_FAR: usize = 7;
+const DISTANCE_LIMIT: usize = 7;
 const SUBSTITUTION: usize = 2;
 const ADDITION: usize = 1;
 const DELETION: usize = 3;
@@ -13,12 +13,12 @@ pub(super) fn nearest<'a>(
     candidates: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Vec<&'a str> {
     let distance = |body: &str| if body.starts_with(word) { 0 } else { distance(word, body) };
-    let mut rated: Vec<(usize, &str)> =
+    let mut scored: Vec<(usize, &str)> =
         candidates.map(|(body, shown)| (distance(body), shown)).collect();
-    rated.sort_unstable();
-    let best = rated.first().map_or(TOO_FAR, |(distance, _)| *distance);
-    rated.retain(|(distance, _)| *distance == best && best < TOO_FAR);
-    rated.into_iter().map(|(_, shown)| shown).collect()
+    scored.sort_unstable();
+    let best = scored.first().map_or(DISTANCE_LIMIT, |(distance, _)| *distance);
+    scored.retain(|(distance, _)| *distance == best && best < DISTANCE_LIMIT);
+    scored.into_iter().map(|(_, shown)| shown).collect()
 }
 
 /// Returns the edit distance from `a` to `b`, where swapping two adjacent characters costs nothing.

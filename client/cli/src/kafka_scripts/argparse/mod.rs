@@ -197,7 +197,7 @@ impl Group {
     }
 
     /// Returns whether the group has its own section on the help page.
-    fn stands_alone(&self) -> bool {
+    fn has_own_section(&self) -> bool {
         !self.exclusive || !self.title.is_empty() || !self.description.is_empty()
     }
 }

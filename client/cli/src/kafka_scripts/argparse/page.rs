@@ -84,7 +84,7 @@ impl<'a> Level<'a> {
             words.push(command.name.to_owned());
         }
         let is_exclusive = |arg: &&Arg| self.group_of(arg).is_some_and(|group| group.exclusive);
-        words.extend(self.args().filter(|arg| !is_exclusive(arg)).map(short));
+        words.extend(self.args().filter(|arg| !is_exclusive(arg)).map(bracketed_if_optional));
         let groups = self.groups().iter().enumerate().filter(|(_, group)| group.exclusive);
         words.extend(groups.flat_map(|(number, group)| self.group_words(number, group)));
         if !self.commands().is_empty() {
@@ -108,7 +108,10 @@ impl<'a> Level<'a> {
     fn group_words(self, number: usize, group: &Group) -> Vec<String> {
         let (open, close) = if group.required { ("(", ")") } else { ("[", "]") };
         if self.members(number).count() == 1 {
-            return self.members(number).map(if group.required { bare } else { short }).collect();
+            return self
+                .members(number)
+                .map(if group.required { bare } else { bracketed_if_optional })
+                .collect();
         }
         let mut words = Vec::new();
         let members: Vec<String> = self.members(number).map(bare).collect();
@@ -136,12 +139,13 @@ impl<'a> Level<'a> {
             page.push_str(&self.list_of_commands(width));
         }
         page.push_str("\noptional arguments:\n");
-        let alone = |arg: &&Arg| self.group_of(arg).is_some_and(Group::stands_alone);
-        for arg in self.args().filter(|arg| !alone(arg)) {
+        let is_listed_elsewhere =
+            |arg: &&Arg| self.group_of(arg).is_some_and(Group::has_own_section);
+        for arg in self.args().filter(|arg| !is_listed_elsewhere(arg)) {
             page.push_str(&self.argument(arg, width));
         }
         for (number, group) in self.groups().iter().enumerate() {
-            if group.stands_alone() {
+            if group.has_own_section() {
                 page.push_str(&self.group(number, group, width));
             }
         }
@@ -186,8 +190,8 @@ impl<'a> Level<'a> {
     fn argument(self, arg: &Arg, width: usize) -> String {
         let titles: Vec<String> = arg.flags.iter().map(|flag| with_metavar(flag, arg)).collect();
         // The help pages of commands do not show default values.
-        let tells = self.parser.shows_defaults && self.command.is_none();
-        let default = arg.default.filter(|_| tells);
+        let shows_default = self.parser.shows_defaults && self.command.is_none();
+        let default = arg.default.filter(|_| shows_default);
         let help = match (arg.help, default) {
             (help, None) => help.to_owned(),
             ("", Some(default)) => format!("(default: {default})"),
@@ -225,6 +229,6 @@ fn bare(arg: &Arg) -> String {
 }
 
 /// Formats an argument for the usage line, in brackets if it is optional.
-fn short(arg: &Arg) -> String {
+fn bracketed_if_optional(arg: &Arg) -> String {
     if arg.required { bare(arg) } else { format!("[{}]", bare(arg)) }
 }

@@ -76,8 +76,8 @@ impl Parser {
         output: &mut Output,
         error_text: impl Fn(&State<'_>, &Invalid) -> String,
     ) -> Result<Parsed, Refused> {
-        let knows = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
-        let modern = Tool { script: self.prog, knows: &knows }.modernize(args);
+        let supports = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
+        let modern = Tool { script: self.prog, supports: &supports }.modernize(args);
         let args = &modern.map_err(|why| output.error_text(why)).or(Err(Refused::Invalid))?;
         let mut state = State {
             level: Level { parser: self, command: None },
@@ -154,8 +154,8 @@ impl State<'_> {
     fn enter(&mut self, word: &str) -> Result<(), Stop> {
         let commands = self.level.commands();
         let exact = commands.iter().find(|command| command.name == word);
-        let begun: Vec<_> = commands.iter().filter(|c| c.name.starts_with(word)).collect();
-        let command = match (exact, begun.as_slice()) {
+        let by_prefix: Vec<_> = commands.iter().filter(|c| c.name.starts_with(word)).collect();
+        let command = match (exact, by_prefix.as_slice()) {
             (Some(command), _) => command,
             (None, [command]) if !word.is_empty() => *command,
             (None, []) | (None, [_]) => {
@@ -237,8 +237,8 @@ impl State<'_> {
     /// Parses `-cVALUE`, a short name followed by its value.
     fn short(&self, word: &str) -> Result<(&'static Arg, Option<String>), Stop> {
         let (short, value) = word.split_at_checked(2).unwrap_or((word, ""));
-        let is_it = |arg: &&Arg| arg.flags.contains(&short) && arg.arity != Arity::Nothing;
-        match self.level.args().find(is_it).filter(|_| !word.starts_with("--")) {
+        let is_match = |arg: &&Arg| arg.flags.contains(&short) && arg.arity != Arity::Nothing;
+        match self.level.args().find(is_match).filter(|_| !word.starts_with("--")) {
             Some(arg) if !value.is_empty() => Ok((arg, Some(value.to_owned()))),
             _ => Err(Stop::Invalid(Invalid {
                 message: format!("unrecognized arguments: '{word}'"),
@@ -349,7 +349,7 @@ fn values<'w>(
 }
 
 fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
-    let (name, good) = match arg.kind {
+    let (name, is_valid) = match arg.kind {
         Type::Text => return Ok(()),
         Type::Short => ("Short", value.parse::<i16>().is_ok()),
         Type::Word(_) => ("String", true),
@@ -357,7 +357,7 @@ fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
         Type::Long => ("Long", value.parse::<i64>().is_ok()),
         Type::Double => ("Double", value.trim().parse::<f64>().is_ok()),
     };
-    if !good {
+    if !is_valid {
         let why = match arg.kind {
             Type::Short if value.parse::<i32>().is_ok() => {
                 format!("Value out of range. Value:\"{value}\" Radix:10")

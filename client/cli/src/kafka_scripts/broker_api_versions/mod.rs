@@ -62,7 +62,9 @@ async fn broker_api_versions(args: &[String], output: &mut Output) -> Result<(),
             exception
         }
     })?;
-    let Ok(lines) = of_each(&client).await else { return Err(unreachable_error(&client).into()) };
+    let Ok(lines) = versions_by_broker(&client).await else {
+        return Err(unreachable_error(&client).into());
+    };
     for line in lines.iter() {
         output.line(line);
     }
@@ -70,7 +72,7 @@ async fn broker_api_versions(args: &[String], output: &mut Output) -> Result<(),
 }
 
 /// Returns the API versions of each broker. Fails if no broker is reachable.
-pub(super) async fn of_each(client: &LazyAdmin) -> Result<Vec<String>, Error> {
+pub(super) async fn versions_by_broker(client: &LazyAdmin) -> Result<Vec<String>, Error> {
     let cluster = client.admin.cluster();
     let view = cluster.refresh(TopicSelection::Brokers).await?;
     let mut lines = Vec::new();

@@ -21,10 +21,10 @@ pub(super) async fn alter(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), JavaException> {
-    let head = entities.head();
+    let primary_type = entities.primary_type();
     let name = entities.names.first().map_or("", String::as_str);
     let changes = changes(parsed)?;
-    match resource(head, name)? {
+    match resource(primary_type, name)? {
         Some(resource) => {
             if let Resource::BrokerLogger(_) = &resource {
                 check_loggers(&resource, &changes, client, output).await?;
@@ -47,8 +47,8 @@ pub(super) async fn alter(
         }
     }
     output.line(match name {
-        "" => format!("Completed updating default config for {head} in the cluster."),
-        _ => format!("Completed updating config for {} {name}.", singular(head)),
+        "" => format!("Completed updating default config for {primary_type} in the cluster."),
+        _ => format!("Completed updating config for {} {name}.", singular(primary_type)),
     });
     Ok(())
 }
@@ -83,23 +83,23 @@ fn check_quotas(
     entities: &Entities,
     changes: &[(String, ConfigChange)],
 ) -> Result<(), JavaException> {
-    let head = entities.head();
-    let known: Vec<&str> = match head {
+    let primary_type = entities.primary_type();
+    let known: Vec<&str> = match primary_type {
         "ips" => IP_QUOTAS.to_vec(),
         "users" if entities.types.len() == 1 => [QUOTAS, CREDENTIALS].concat(),
         _ => QUOTAS.to_vec(),
     };
     let unknown = |deleted: bool| {
-        let among =
+        let selected =
             changes.iter().filter(|(_, change)| (*change == ConfigChange::Delete) == deleted);
-        among.map(|(key, _)| key.as_str()).filter(|key| !known.contains(key)).collect::<Vec<_>>()
+        selected.map(|(key, _)| key.as_str()).filter(|key| !known.contains(key)).collect::<Vec<_>>()
     };
     let added = unknown(false);
     let deleted = unknown(true);
     if added.is_empty() && deleted.is_empty() {
         return Ok(());
     }
-    let message = if head == "ips" {
+    let message = if primary_type == "ips" {
         let names = [added, deleted].concat().join(", ");
         format!(
             "Only connection quota configs can be added for 'ips' using --bootstrap-server. Unexpected config names: {names}"
@@ -107,13 +107,13 @@ fn check_quotas(
     } else {
         let what = if known.len() > QUOTAS.len() { "quota and SCRAM credential" } else { "quota" };
         let of = if known.len() > QUOTAS.len() { "users" } else { "clients" };
-        let (done, names) = if added.is_empty() {
+        let (verb, names) = if added.is_empty() {
             ("deleted", deleted.join(","))
         } else {
             ("added", added.join(","))
         };
         format!(
-            "Only {what} configs can be {done} for '{of}' using --bootstrap-server. Unexpected config names: {names}"
+            "Only {what} configs can be {verb} for '{of}' using --bootstrap-server. Unexpected config names: {names}"
         )
     };
     Err(JavaException::illegal_argument(message))

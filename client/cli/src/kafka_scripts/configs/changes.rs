@@ -56,14 +56,14 @@ fn pairs(list: &str) -> Result<Vec<(String, String)>, JavaException> {
 }
 
 /// Splits a string at a separator, except between brackets.
-fn outside_brackets(text: &str, sign: char) -> Vec<&str> {
+fn outside_brackets(text: &str, separator: char) -> Vec<&str> {
     let mut parts = Vec::new();
     let mut start = 0;
-    for (at, _) in text.match_indices(sign) {
+    for (at, _) in text.match_indices(separator) {
         let next = text[at..].chars().find(|c| matches!(c, '[' | ']'));
         if next != Some(']') {
             parts.push(&text[start..at]);
-            start = at + sign.len_utf8();
+            start = at + separator.len_utf8();
         }
     }
     parts.push(&text[start..]);

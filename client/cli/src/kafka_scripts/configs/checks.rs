@@ -69,12 +69,12 @@ fn check_types(parsed: &Parsed, entities: &Entities) -> Result<(), Stop> {
 }
 
 fn check_names(parsed: &Parsed, entities: &Entities) -> Result<(), Stop> {
-    let head = entities.head();
+    let primary_type = entities.primary_type();
     if entities.is_named() && entities.has_type(&["brokers", "broker-loggers"]) {
         for option in [ENTITY_NAME, BROKER, BROKER_LOGGER] {
             if let Some(id) = parsed.value(option)?.filter(|id| id.parse::<i32>().is_err()) {
                 return refuse(format!(
-                    "The entity name for {head} must be a valid integer broker id, but it is: {id}"
+                    "The entity name for {primary_type} must be a valid integer broker id, but it is: {id}"
                 ));
             }
         }
@@ -83,7 +83,7 @@ fn check_names(parsed: &Parsed, entities: &Entities) -> Result<(), Stop> {
         for option in [ENTITY_NAME, IP] {
             if let Some(ip) = parsed.value(option)?.filter(|ip| !is_host(ip)) {
                 return refuse(format!(
-                    "The entity name for {head} must be a valid IP or resolvable host, but it is: {ip}"
+                    "The entity name for {primary_type} must be a valid IP or resolvable host, but it is: {ip}"
                 ));
             }
         }

@@ -23,19 +23,19 @@ pub(super) fn are_affected(
     entities: &Entities,
     changes: &[(String, ConfigChange)],
 ) -> Result<bool, JavaException> {
-    let about = changes.iter().filter(|(key, _)| mechanism(key).is_some()).count();
-    if about > 0 && about < changes.len() {
-        let head = entities.head();
+    let credential_count = changes.iter().filter(|(key, _)| mechanism(key).is_some()).count();
+    if credential_count > 0 && credential_count < changes.len() {
+        let primary_type = entities.primary_type();
         return Err(JavaException::illegal_argument(format!(
-            "Cannot alter both quota and SCRAM credential configs simultaneously for '{head}' using --bootstrap-server."
+            "Cannot alter both quota and SCRAM credential configs simultaneously for '{primary_type}' using --bootstrap-server."
         )));
     }
-    if about > 0 && entities.is_default() {
+    if credential_count > 0 && entities.is_default() {
         return Err(JavaException::illegal_argument(
             "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.",
         ));
     }
-    Ok(about > 0)
+    Ok(credential_count > 0)
 }
 
 /// Sets and deletes credentials.

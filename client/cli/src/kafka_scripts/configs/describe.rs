@@ -21,28 +21,30 @@ pub(super) async fn describe(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), JavaException> {
-    let head = entities.head();
-    if resource(head, "0")?.is_none() {
+    let primary_type = entities.primary_type();
+    if resource(primary_type, "0")?.is_none() {
         return quotas::describe(entities, client, output).await;
     }
     let all = parsed.has(ALL);
     let names = match entities.names.first() {
-        Some(name) if all || exists(head, name, client, output).await? => vec![name.clone()],
+        Some(name) if all || exists(primary_type, name, client, output).await? => {
+            vec![name.clone()]
+        }
         Some(name) => {
-            let one = singular(head);
+            let one = singular(primary_type);
             output
                 .line(format!("The {one} '{name}' doesn't exist and doesn't have dynamic config."));
             return Ok(());
         }
-        None => every(head, client, output).await?,
+        None => list_entities(primary_type, client, output).await?,
     };
     for name in names {
         output.line(match (name.as_str(), all) {
-            ("", _) => format!("Default configs for {head} in the cluster are:"),
-            (name, true) => format!("All configs for {} {name} are:", singular(head)),
-            (name, false) => format!("Dynamic configs for {} {name} are:", singular(head)),
+            ("", _) => format!("Default configs for {primary_type} in the cluster are:"),
+            (name, true) => format!("All configs for {} {name} are:", singular(primary_type)),
+            (name, false) => format!("Dynamic configs for {} {name} are:", singular(primary_type)),
         });
-        for entry in entries(head, &name, all, client, output).await?.iter() {
+        for entry in entries(primary_type, &name, all, client, output).await?.iter() {
             output.line(line(entry));
         }
     }
@@ -58,9 +60,9 @@ async fn exists(
     if of_type == "topics" {
         validate_topic(name)?;
     }
-    let there = every(of_type, client, output).await?;
+    let existing = list_entities(of_type, client, output).await?;
     // If the cluster does not list the groups with settings, any group may have some.
-    Ok(there.iter().any(|known| known == name)
+    Ok(existing.iter().any(|known| known == name)
         || (of_type == "groups" && configured_groups(client).await?.is_none()))
 }
 
@@ -75,7 +77,7 @@ async fn configured_groups(client: &LazyAdmin) -> Result<Option<Vec<String>>, Er
 }
 
 /// Returns the names of all entities of a type.
-async fn every(
+async fn list_entities(
     of_type: &str,
     client: &LazyAdmin,
     output: &mut Output,
@@ -122,7 +124,7 @@ async fn entries(
         validate_topic(name)?;
     }
     let Some(resource) = resource(of_type, name)? else { return Ok(Vec::new()) };
-    let set_here = match of_type {
+    let own_source = match of_type {
         "topics" => ConfigSource::Topic,
         "brokers" if name.is_empty() => ConfigSource::AllBrokers,
         "brokers" => ConfigSource::Broker,
@@ -136,7 +138,7 @@ async fn entries(
         .describe_configs_with_synonyms(&resource)
         .await
         .map_err(JavaException::wrapped)?;
-    entries.retain(|entry| all || of_type == "broker-loggers" || entry.source == set_here);
+    entries.retain(|entry| all || of_type == "broker-loggers" || entry.source == own_source);
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
 }

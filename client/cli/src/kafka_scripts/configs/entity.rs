@@ -92,7 +92,7 @@ impl Entities {
     }
 
     /// Returns the first type, which determines the operation.
-    pub(super) fn head(&self) -> &str {
+    pub(super) fn primary_type(&self) -> &str {
         self.types.first().map_or("", String::as_str)
     }
 

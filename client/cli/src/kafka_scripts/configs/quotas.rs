@@ -54,21 +54,22 @@ pub(super) async fn describe(
             values.iter().map(|(key, value)| format!("{key}={}", double(*value))).collect();
         output.line(format!("Quota configs for {} are {}", parts.join(", "), values.join(", ")));
     }
-    if entities.head() == "users" && entities.types.len() == 1 && !entities.is_default() {
+    if entities.primary_type() == "users" && entities.types.len() == 1 && !entities.is_default() {
         let names: Vec<&str> = entities.names.iter().map(String::as_str).collect();
-        for (user, known) in
+        for (user, credentials) in
             client.admin.describe_users(&names).await.map_err(JavaException::wrapped)?
         {
-            let known = match known {
+            let credentials = match credentials {
                 Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => continue,
-                known => known.map_err(JavaException::wrapped)?,
+                credentials => credentials.map_err(JavaException::wrapped)?,
             };
-            let known = known
+            let credentials = credentials
                 .iter()
                 .map(|(hash, iterations)| format!("{}=iterations={iterations}", hash.mechanism()));
-            let known = known.collect::<Vec<_>>().join(", ");
-            output
-                .line(format!("SCRAM credential configs for user-principal '{user}' are {known}"));
+            let credentials = credentials.collect::<Vec<_>>().join(", ");
+            output.line(format!(
+                "SCRAM credential configs for user-principal '{user}' are {credentials}"
+            ));
         }
     }
     Ok(())
@@ -82,15 +83,15 @@ pub(super) async fn alter(
     output: &mut Output,
 ) -> Result<(), JavaException> {
     client.reach_wrapped("describeClientQuotas", output).await?;
-    let held: Vec<String> = find(entities, client)
+    let existing: Vec<String> = find(entities, client)
         .await?
         .into_iter()
         .flat_map(|(_, values)| values.into_iter().map(|(key, _)| key))
         .collect();
-    let gone = changes.iter().filter(|(_, change)| *change == ConfigChange::Delete);
-    let unknown: Vec<&str> = gone
+    let deleted = changes.iter().filter(|(_, change)| *change == ConfigChange::Delete);
+    let unknown: Vec<&str> = deleted
         .map(|(key, _)| key.as_str())
-        .filter(|key| !held.iter().any(|one| one == key))
+        .filter(|key| !existing.iter().any(|one| one == key))
         .collect();
     if !unknown.is_empty() {
         let message = format!("Invalid config(s): {}", unknown.join(","));

@@ -8,7 +8,7 @@ use crate::kafka_scripts::{JavaException, Output};
 
 /// The kinds of records to print.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kinds {
+pub(super) enum RecordKinds {
     /// Committed offsets.
     Offsets,
     /// Group metadata: members, protocol, generation.
@@ -21,7 +21,7 @@ pub(super) enum Kinds {
     ShareStates,
 }
 
-impl Kinds {
+impl RecordKinds {
     fn has(self, kind: i16) -> bool {
         match self {
             Self::Offsets => matches!(kind, 0 | 1),
@@ -51,9 +51,10 @@ impl Kinds {
             }
         };
         if self.has(decoded.kind) {
-            let value = decoded
-                .value
-                .map_or(Value::Null, |(layout, fields)| json!({"version": layout, "data": fields}));
+            let value = decoded.value.map_or(
+                Value::Null,
+                |(version, fields)| json!({"version": version, "data": fields}),
+            );
             let key = json!({"type": decoded.kind, "data": decoded.key});
             // Like Kafka, print the objects without line breaks between them.
             output.text(json!({"key": key, "value": value}));

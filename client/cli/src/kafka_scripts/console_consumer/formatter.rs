@@ -3,7 +3,7 @@
 use client::consumer::Record;
 use protocol::batch::TimestampType;
 
-use super::coordinator::Kinds;
+use super::coordinator::RecordKinds;
 use super::deserializer::Deserializer;
 use crate::kafka_scripts::{JavaException, Output, Properties};
 
@@ -17,7 +17,7 @@ pub(super) enum Formatter {
     /// Prints nothing.
     NoOp,
     /// Prints coordinator records of these kinds.
-    Coordinator(Kinds),
+    Coordinator(RecordKinds),
 }
 
 impl Formatter {
@@ -36,12 +36,14 @@ impl Formatter {
                 Ok(Self::Default(Columns::new(properties, output)))
             }
             Some("NoOpMessageFormatter") => Ok(Self::NoOp),
-            Some("OffsetsMessageFormatter") => Ok(Self::Coordinator(Kinds::Offsets)),
-            Some("GroupMetadataMessageFormatter") => Ok(Self::Coordinator(Kinds::Groups)),
-            Some("TransactionLogMessageFormatter") => Ok(Self::Coordinator(Kinds::Transactions)),
-            Some("ShareGroupMessageFormatter") => Ok(Self::Coordinator(Kinds::ShareGroups)),
+            Some("OffsetsMessageFormatter") => Ok(Self::Coordinator(RecordKinds::Offsets)),
+            Some("GroupMetadataMessageFormatter") => Ok(Self::Coordinator(RecordKinds::Groups)),
+            Some("TransactionLogMessageFormatter") => {
+                Ok(Self::Coordinator(RecordKinds::Transactions))
+            }
+            Some("ShareGroupMessageFormatter") => Ok(Self::Coordinator(RecordKinds::ShareGroups)),
             Some("group.share.ShareGroupStateMessageFormatter") => {
-                Ok(Self::Coordinator(Kinds::ShareStates))
+                Ok(Self::Coordinator(RecordKinds::ShareStates))
             }
             _ => Err(class.to_owned()),
         }

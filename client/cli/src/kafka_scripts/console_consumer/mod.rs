@@ -18,7 +18,7 @@ use super::settings::consumer_options;
 use super::{JavaException, LazyAdmin, Output, Parsed, Properties, Script, Stop};
 use crate::Signals;
 use crate::closed_pipe;
-use crate::unprinted::put_back;
+use crate::unprinted::seek_back;
 use formatter::Formatter;
 use options::{PARSER, Position};
 pub(super) use share::SCRIPT as SHARE_SCRIPT;
@@ -34,7 +34,7 @@ pub(super) const SCRIPT: Script = Script {
 const POLL: Duration = Duration::from_millis(500);
 
 /// The parsed command line.
-struct Job {
+struct Invocation {
     parsed: Parsed,
     formatter: Formatter,
     position: Option<Position>,
@@ -43,7 +43,7 @@ struct Job {
 
 async fn consume(args: &[String], output: &mut Output) -> u8 {
     let done = match prepare(args, output) {
-        Ok(job) => job.run(output).await,
+        Ok(invocation) => invocation.run(output).await,
         Err(stop) => {
             return stop
                 .handle_common(&PARSER, output)
@@ -56,35 +56,35 @@ async fn consume(args: &[String], output: &mut Output) -> u8 {
     })
 }
 
-fn prepare(args: &[String], output: &mut Output) -> Result<Job, Stop> {
+fn prepare(args: &[String], output: &mut Output) -> Result<Invocation, Stop> {
     let parsed = options::parse(args, output)?;
     let config = options::properties(&parsed, output)?;
     let position = options::position(&parsed)?;
     let formatter = options::formatter(&parsed, output)?;
-    Ok(Job { parsed, formatter, position, config })
+    Ok(Invocation { parsed, formatter, position, config })
 }
 
 /// The reason why reading ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
-    Enough,
+    Finished,
     Signal(u8),
 }
 
 /// Ends the consumer because standard output is closed.
 fn output_closed(output: &mut Output) -> End {
     output.error("Unable to write to standard out, closing consumer.");
-    End::Enough
+    End::Finished
 }
 
 /// Logs a consumer error and stops reading. The error does not affect the exit code.
-fn give_up(exception: &JavaException, output: &mut Output) -> End {
+fn stop_on_error(exception: &JavaException, output: &mut Output) -> End {
     let what = "Error processing message, terminating consumer process";
     output.error(format!("ERROR {what}: {exception}"));
-    End::Enough
+    End::Finished
 }
 
-impl Job {
+impl Invocation {
     async fn run(self, output: &mut Output) -> Result<u8, JavaException> {
         let mut settings = consumer_options(&self.config)?;
         let limit: Option<i64> = self.parsed.number(options::MAX_MESSAGES)?;
@@ -98,7 +98,7 @@ impl Job {
         }
         let client = LazyAdmin::new(None, &self.config)?;
         let mut consumer = Consumer::new(client.admin.cluster().clone(), settings);
-        self.choose(&mut consumer)?;
+        self.subscribe_or_assign(&mut consumer)?;
         if self.position.is_none() {
             options::recommend_protocol(&self.config, output);
         }
@@ -108,12 +108,12 @@ impl Job {
         output.error(format!("Processed a total of {count} messages"));
         match end? {
             End::Signal(code) => Ok(code),
-            End::Enough => closed.map(|()| 0).map_err(JavaException::from),
+            End::Finished => closed.map(|()| 0).map_err(JavaException::from),
         }
     }
 
     /// Subscribes to topics, or assigns a partition.
-    fn choose(&self, consumer: &mut Consumer) -> Result<(), JavaException> {
+    fn subscribe_or_assign(&self, consumer: &mut Consumer) -> Result<(), JavaException> {
         let Some(topic) = self.parsed.value(options::TOPIC)? else {
             let include = self.parsed.value(options::INCLUDE)?.unwrap_or_default();
             let pattern = client::pattern::trusted(&include).map_err(|error| {
@@ -165,19 +165,19 @@ impl Job {
                     }
                     Vec::new()
                 }
-                Err(error) => return Ok(give_up(&JavaException::from(error), output)),
+                Err(error) => return Ok(stop_on_error(&JavaException::from(error), output)),
             };
             if !records.is_empty() {
                 last_record = Instant::now();
             } else if timeout.is_some_and(|timeout| last_record.elapsed() > timeout) {
                 let class = "org.apache.kafka.common.errors.TimeoutException";
-                return Ok(give_up(&JavaException::bare(class), output));
+                return Ok(stop_on_error(&JavaException::bare(class), output));
             }
             if !self.print(&records, consumer, limit, count, output)? {
                 return Ok(output_closed(output));
             }
         }
-        Ok(End::Enough)
+        Ok(End::Finished)
     }
 
     /// Prints the records of a poll. Returns whether that succeeded. Records that were not printed
@@ -195,11 +195,11 @@ impl Job {
         let shown = self.show(rest.by_ref().take(wanted.unwrap_or(usize::MAX)), count, output);
         let is_written = !output.has_failed();
         if is_written {
-            put_back(consumer, rest)
+            seek_back(consumer, rest)
         } else {
             // There is no way to know how many of the records were written, so put all of them
             // back.
-            put_back(consumer, records)
+            seek_back(consumer, records)
         }
         shown.map(|()| is_written)
     }

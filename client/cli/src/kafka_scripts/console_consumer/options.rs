@@ -258,9 +258,9 @@ fn group(
 }
 
 fn set_reset(parsed: &Parsed, config: &mut Properties, output: &mut Output) -> Result<(), Stop> {
-    let begins = parsed.has(FROM_BEGINNING);
+    let from_beginning = parsed.has(FROM_BEGINNING);
     match config.get("auto.offset.reset") {
-        Some(reset) if begins && reset != "earliest" => {
+        Some(reset) if from_beginning && reset != "earliest" => {
             output.error(format!(
                 "Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
             ));
@@ -268,7 +268,7 @@ fn set_reset(parsed: &Parsed, config: &mut Properties, output: &mut Output) -> R
         }
         Some(_) => Ok(()),
         None => {
-            config.set("auto.offset.reset", if begins { "earliest" } else { "latest" });
+            config.set("auto.offset.reset", if from_beginning { "earliest" } else { "latest" });
             Ok(())
         }
     }

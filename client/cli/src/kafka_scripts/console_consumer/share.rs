@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::formatter::Formatter;
 use super::options::{self, *};
-use super::{End, POLL, give_up, output_closed};
+use super::{End, POLL, output_closed, stop_on_error};
 use crate::kafka_scripts::java::topic_name;
 use crate::kafka_scripts::{
     JavaException, Kind, LazyAdmin, Opt, Output, Parsed, Parser, Properties, Script, Stop,
@@ -68,7 +68,7 @@ const PARSER: Parser = Parser::new(
 );
 
 /// The parsed command line.
-struct Job {
+struct Invocation {
     parsed: Parsed,
     formatter: Formatter,
     config: Properties,
@@ -77,7 +77,7 @@ struct Job {
 
 async fn consume(args: &[String], output: &mut Output) -> u8 {
     let done = match prepare(args, output) {
-        Ok(job) => job.run(output).await,
+        Ok(invocation) => invocation.run(output).await,
         Err(stop) => {
             return stop
                 .handle_common(&PARSER, output)
@@ -90,7 +90,7 @@ async fn consume(args: &[String], output: &mut Output) -> u8 {
     })
 }
 
-fn prepare(args: &[String], output: &mut Output) -> Result<Job, Stop> {
+fn prepare(args: &[String], output: &mut Output) -> Result<Invocation, Stop> {
     let parsed = PARSER.parse(args).map_err(Stop::into_usage)?;
     parsed.help_or_version("This tool helps to read data from Kafka topics using share groups and outputs it to standard output.")?;
     if !parsed.has(TOPIC) {
@@ -106,10 +106,10 @@ fn prepare(args: &[String], output: &mut Output) -> Result<Job, Stop> {
         config.set("client.id", NAME);
     }
     let formatter = options::formatter(&parsed, output)?;
-    Ok(Job { parsed, formatter, config, group: group.unwrap_or_else(|| NAME.into()) })
+    Ok(Invocation { parsed, formatter, config, group: group.unwrap_or_else(|| NAME.into()) })
 }
 
-impl Job {
+impl Invocation {
     async fn run(self, output: &mut Output) -> Result<u8, JavaException> {
         let settings = ShareOptions {
             records_max: consumer_options(&self.config)?
@@ -159,12 +159,12 @@ impl Job {
             };
             let deliveries = match deliveries {
                 Ok(deliveries) => deliveries,
-                Err(error) => return Ok(give_up(&JavaException::from(error), output)),
+                Err(error) => return Ok(stop_on_error(&JavaException::from(error), output)),
             };
             if !deliveries.is_empty() {
                 last_record = Instant::now();
             } else if timeout.is_some_and(|timeout| last_record.elapsed() > timeout) {
-                return Ok(give_up(
+                return Ok(stop_on_error(
                     &JavaException::bare("org.apache.kafka.common.errors.TimeoutException"),
                     output,
                 ));
@@ -193,6 +193,6 @@ impl Job {
             }
             printed?;
         }
-        Ok(End::Enough)
+        Ok(End::Finished)
     }
 }

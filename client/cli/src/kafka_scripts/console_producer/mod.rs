@@ -80,7 +80,7 @@ fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
     }
     // `max.block.ms` limits the time for fetching metadata. In this client, the API timeout sets
     // that limit.
-    if let Some(ms) = config.get("max.block.ms").map(within_an_int) {
+    if let Some(ms) = config.get("max.block.ms").map(clamp_to_i32) {
         config.set("default.api.timeout.ms", ms);
     }
     Ok(config)
@@ -88,7 +88,7 @@ fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
 
 /// Clamps `max.block.ms` to the largest valid timeout. That is almost 25 days, so the difference
 /// does not matter.
-fn within_an_int(text: &str) -> String {
+fn clamp_to_i32(text: &str) -> String {
     let number = text.trim().parse::<i64>();
     number.map_or_else(|_| text.to_owned(), |ms| ms.min(i32::MAX.into()).to_string())
 }
@@ -101,14 +101,14 @@ async fn write(
     producer: &Producer,
     output: &mut Output,
 ) -> Result<u8, JavaException> {
-    let mut sent = Sent::default();
+    let mut pending = PendingDeliveries::default();
     let mut signals = Signals::new();
     let done = tokio::select! {
-        done = read(parsed, reader, producer, &mut sent, output) => done.map(|()| 0),
+        done = read(parsed, reader, producer, &mut pending, output) => done.map(|()| 0),
         code = signals.next() => Ok(code),
     };
     tokio::select! {
-        () = sent.finish(producer, output) => done,
+        () = pending.finish(producer, output) => done,
         // A second signal ends the wait for a broker that is down.
         code = signals.next() => Ok(code),
     }
@@ -119,7 +119,7 @@ async fn read(
     parsed: &Parsed,
     mut reader: LineReader,
     producer: &Producer,
-    sent: &mut Sent,
+    pending: &mut PendingDeliveries,
     output: &mut Output,
 ) -> Result<(), JavaException> {
     let prompts = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
@@ -130,7 +130,7 @@ async fn read(
         let chunk = tokio::select! {
             chunk = input.recv() => chunk,
             // Report failed writes even while no input arrives.
-            () = sent.await_oldest(output), if sent.is_waiting() => continue,
+            () = pending.await_oldest(output), if pending.is_waiting() => continue,
         };
         let Some(chunk) = chunk else { return Ok(()) };
         let chunk = chunk.map_err(|failure| {
@@ -141,11 +141,11 @@ async fn read(
             if sync {
                 producer.write(record).await.map_err(JavaException::wrapped)?;
             } else {
-                sent.send(producer, record, output).await;
+                pending.send(producer, record, output).await;
             }
             prompt(prompts, output);
         }
-        sent.report_ready(output).await;
+        pending.report_ready(output).await;
     }
 }
 
@@ -158,7 +158,7 @@ fn prompt(prompts: bool, output: &mut Output) {
 
 /// The pending records, with the context for error messages.
 #[derive(Default)]
-struct Sent {
+struct PendingDeliveries {
     deliveries: VecDeque<(Delivery, ErrorContext)>,
 }
 
@@ -168,7 +168,7 @@ struct ErrorContext {
     value: Option<usize>,
 }
 
-impl Sent {
+impl PendingDeliveries {
     async fn send(&mut self, producer: &Producer, record: Record, output: &mut Output) {
         let context = ErrorContext {
             topic: record.topic.to_string(),

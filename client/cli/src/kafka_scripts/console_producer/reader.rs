@@ -116,11 +116,11 @@ impl LineReader {
         &self,
         line: &str,
         rest: &'a str,
-        mark: &str,
+        separator: &str,
         name: &str,
     ) -> Result<(Option<&'a str>, &'a str), JavaException> {
-        match rest.split_once(mark) {
-            Some((before, behind)) => Ok((Some(before), behind)),
+        match rest.split_once(separator) {
+            Some((before, after)) => Ok((Some(before), after)),
             None if self.ignores_errors => Ok((None, rest)),
             None => {
                 let number = self.line_number;

@@ -7,14 +7,14 @@ use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::options::GROUP;
-use super::{Call, Family, MISSING, print_error};
+use super::{GroupKind, Invocation, MISSING, print_error};
 use crate::kafka_scripts::table::columns;
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
 /// The outcome for each partition's offset.
 type Outcomes = BTreeMap<(String, i32), Option<JavaException>>;
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Deletes groups.
     pub(super) async fn delete(&self, output: &mut Output) -> Result<(), Stop> {
         let groups = self.groups(output).await?;
@@ -22,8 +22,8 @@ impl Call<'_> {
         self.delete_groups(groups, Vec::new(), output).await.map(drop)
     }
 
-    /// Splits the selected groups into the empty ones of the tool's family, and the others with
-    /// their exceptions.
+    /// Splits the selected groups into the empty ones of the tool's kind, and the others with their
+    /// exceptions.
     pub(super) async fn deletable(
         &self,
         output: &mut Output,
@@ -31,7 +31,7 @@ impl Call<'_> {
         let listed = self.consumer_groups(output).await?;
         let mut empty = Vec::new();
         let mut failed = Vec::new();
-        let label = if self.family == Family::Share { "Share" } else { "Streams" };
+        let label = if self.group_kind == GroupKind::Share { "Share" } else { "Streams" };
         for group in BTreeSet::from_iter(self.groups(output).await?) {
             let exception = match listed.iter().find(|known| known.group == group) {
                 Some(known) if known.state.as_deref() == Some("Empty") => {
@@ -42,7 +42,7 @@ impl Call<'_> {
                     "GroupNotEmptyException",
                     format!("{label} group '{group}' is not EMPTY."),
                 ),
-                None if self.family == Family::Share => JavaException::kafka(
+                None if self.group_kind == GroupKind::Share => JavaException::kafka(
                     "GroupIdNotFoundException",
                     format!("Group '{group}' is not a share group."),
                 ),
@@ -64,7 +64,7 @@ impl Call<'_> {
         output: &mut Output,
     ) -> Result<Vec<String>, Stop> {
         let names: Vec<&str> = groups.iter().map(String::as_str).collect();
-        let family = self.family.name();
+        let group_kind = self.group_kind.name();
         let mut done = Vec::new();
         for (group, deleted) in self.client.admin.delete_groups(&names).await? {
             match deleted {
@@ -73,23 +73,25 @@ impl Call<'_> {
             }
         }
         let done = hash_map_order(done, String::clone);
-        let is_streams = self.family == Family::Streams;
+        let is_streams = self.group_kind == GroupKind::Streams;
         let names = if done.is_empty() && !is_streams {
             String::new()
         } else {
             format!("'{}'", done.join("', '"))
         };
         if failed.is_empty() {
-            output.line(format!("Deletion of requested {family} groups ({names}) was successful."));
+            output.line(format!(
+                "Deletion of requested {group_kind} groups ({names}) was successful."
+            ));
             return Ok(done);
         }
-        print_error(output, &format!("Deletion of some {family} groups failed:"));
+        print_error(output, &format!("Deletion of some {group_kind} groups failed:"));
         for (group, exception) in hash_map_order(failed, |(group, _)| group.clone()) {
             output.line(format!("* Group '{group}' could not be deleted due to: {exception}"));
         }
         if !done.is_empty() {
             output.line(format!(
-                "\nThese {family} groups were deleted successfully: {names}{}",
+                "\nThese {group_kind} groups were deleted successfully: {names}{}",
                 if is_streams { "." } else { "" }
             ));
         }

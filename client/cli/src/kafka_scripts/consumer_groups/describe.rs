@@ -4,11 +4,11 @@ use client::admin::GroupDescription;
 
 use super::options::{MEMBERS, OFFSETS, STATE, VERBOSE};
 use super::rows::Row;
-use super::{Call, Family, MISSING, print_error};
+use super::{GroupKind, Invocation, MISSING, print_error};
 use crate::kafka_scripts::table::{Width, columns, lines};
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Prints the requested information about each group, sorted by name.
     pub(super) async fn describe(&self, output: &mut Output) -> Result<(), Stop> {
         let names = self.groups(output).await?;
@@ -44,14 +44,14 @@ impl Call<'_> {
     ) -> Result<Vec<GroupDescription>, JavaException> {
         self.client.reach("describeConsumerGroups(api=FIND_COORDINATOR)", output).await?;
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        let each = match self.family {
-            Family::Consumer => self.client.admin.describe_groups(&names).await?,
-            Family::Share => self.client.admin.describe_share_groups(&names).await?,
-            Family::Streams => self.client.admin.describe_streams_groups(&names).await?,
+        let each = match self.group_kind {
+            GroupKind::Consumer => self.client.admin.describe_groups(&names).await?,
+            GroupKind::Share => self.client.admin.describe_share_groups(&names).await?,
+            GroupKind::Streams => self.client.admin.describe_streams_groups(&names).await?,
         };
         let found = |(name, group): (String, Result<GroupDescription, _>)| {
             group.map_err(|error| {
-                if self.family == Family::Consumer {
+                if self.group_kind == GroupKind::Consumer {
                     not_found(&name, error)
                 } else {
                     JavaException::from(error)

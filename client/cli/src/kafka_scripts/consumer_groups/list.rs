@@ -2,7 +2,7 @@
 
 use client::admin::ListedGroup;
 
-use super::Call;
+use super::Invocation;
 use super::options::{STATE, TYPE};
 use crate::kafka_scripts::table::Width;
 use crate::kafka_scripts::{JavaException, Output, Stop};
@@ -20,7 +20,7 @@ const STATES: &[&str] = &[
 /// The possible types.
 const TYPES: &[&str] = &["Classic", "Consumer"];
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Prints the names of the groups, or a table with their types and states.
     pub(super) async fn list(&self, output: &mut Output) -> Result<(), Stop> {
         if self.parsed.count(&[TYPE, STATE]) == 0 {
@@ -34,8 +34,10 @@ impl Call<'_> {
         let types = choice(self.parsed.value(TYPE)?, TYPES, "types")?;
         let states = choice(self.parsed.value(STATE)?, STATES, "state")?;
         let mut groups = self.consumer_groups(output).await.map_err(JavaException::in_execution)?;
-        let among = |wanted: &[&str], has: &str| wanted.is_empty() || wanted.contains(&has);
-        groups.retain(|group| among(&types, type_of(group)) && among(&states, state_of(group)));
+        let is_selected = |wanted: &[&str], has: &str| wanted.is_empty() || wanted.contains(&has);
+        groups.retain(|group| {
+            is_selected(&types, type_of(group)) && is_selected(&states, state_of(group))
+        });
         self.table(&groups, output);
         Ok(())
     }

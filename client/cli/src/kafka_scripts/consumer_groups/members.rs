@@ -6,7 +6,7 @@ use client::admin::{GroupDescription, GroupMember};
 use protocol::ids::TopicPartition;
 
 use super::options::VERBOSE;
-use super::{Call, MISSING};
+use super::{Invocation, MISSING};
 use crate::kafka_scripts::Output;
 use crate::kafka_scripts::java::join;
 use crate::kafka_scripts::table::columns;
@@ -20,7 +20,7 @@ struct Table {
     widths: Vec<usize>,
 }
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Prints the members of a group. Like Kafka's tool, prints the heading even if there are none.
     pub(super) fn print_members(&self, group: &GroupDescription, output: &mut Output) {
         Self::print_notice(group, group.members.len(), output);
@@ -80,13 +80,13 @@ impl Table {
         cells.push(member.assignment.len().to_string());
         if self.verbose {
             let epochs = group.epochs.zip(member.target.as_ref());
-            let (current, goal, target) = match epochs {
-                Some(((_, goal), (epoch, target))) => {
-                    (epoch.to_string(), goal.to_string(), assignment(target))
+            let (current, target_epoch, target) = match epochs {
+                Some(((_, target_epoch), (epoch, target))) => {
+                    (epoch.to_string(), target_epoch.to_string(), assignment(target))
                 }
                 None => (MISSING.into(), MISSING.into(), MISSING.into()),
             };
-            cells.extend([current, assignment(&member.assignment), goal, target]);
+            cells.extend([current, assignment(&member.assignment), target_epoch, target]);
         }
         self.line(&cells)
     }

@@ -42,21 +42,21 @@ pub(super) const SCRIPT: Script = Script {
 const MISSING: &str = "-";
 
 /// An invocation of the tool.
-struct Call<'a> {
+struct Invocation<'a> {
     parsed: &'a Parsed,
     client: &'a LazyAdmin,
-    family: Family,
+    group_kind: GroupKind,
 }
 
-/// The groups that a tool manages.
+/// The kind of groups that a tool manages.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Family {
+enum GroupKind {
     Consumer,
     Share,
     Streams,
 }
 
-impl Family {
+impl GroupKind {
     fn name(self) -> &'static str {
         match self {
             Self::Consumer => "consumer",
@@ -67,7 +67,7 @@ impl Family {
 }
 
 async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
-    let parsed = match options::parse(args, |print_notice| output.error(print_notice)) {
+    let parsed = match options::parse(args, |notice| output.error(notice)) {
         Ok(parsed) => parsed,
         Err(stop) => {
             return stop
@@ -75,12 +75,17 @@ async fn consumer_groups(args: &[String], output: &mut Output) -> u8 {
                 .unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    let done = act(&parsed, output).await;
-    conclude(done, Family::Consumer, &PARSER, output)
+    let done = run_action(&parsed, output).await;
+    report_result(done, GroupKind::Consumer, &PARSER, output)
 }
 
 /// Prints the failure of an action, and returns the exit code.
-fn conclude(done: Result<(), Stop>, family: Family, parser: &Parser, output: &mut Output) -> u8 {
+fn report_result(
+    done: Result<(), Stop>,
+    group_kind: GroupKind,
+    parser: &Parser,
+    output: &mut Output,
+) -> u8 {
     let stop = match done {
         Ok(()) => return 0,
         Err(Stop::JavaException(exception)) if is_usage(&exception) => {
@@ -93,12 +98,12 @@ fn conclude(done: Result<(), Stop>, family: Family, parser: &Parser, output: &mu
             output,
             &format!(
                 "Executing {} group command failed due to {}",
-                family.name(),
+                group_kind.name(),
                 exception.message()
             ),
         );
         output.error(exception);
-        u8::from(family == Family::Streams)
+        u8::from(group_kind == GroupKind::Streams)
     })
 }
 
@@ -111,22 +116,23 @@ fn print_error(output: &mut Output, message: &str) {
     output.line(format!("\nError: {message}"));
 }
 
-async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
+async fn run_action(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
     if let Some(regex) = parsed.value(options::VALIDATE_REGEX)? {
         output.line(regex::validate(&regex));
         return Ok(());
     }
-    let call = Call { parsed, client: &connect(parsed)?, family: Family::Consumer };
+    let invocation =
+        Invocation { parsed, client: &connect(parsed)?, group_kind: GroupKind::Consumer };
     if parsed.has(options::LIST) {
-        call.list(output).await
+        invocation.list(output).await
     } else if parsed.has(options::DESCRIBE) {
-        call.describe(output).await
+        invocation.describe(output).await
     } else if parsed.has(options::DELETE) {
-        call.delete(output).await
+        invocation.delete(output).await
     } else if parsed.has(options::RESET_OFFSETS) {
-        call.reset(output).await
+        invocation.reset(output).await
     } else {
-        call.delete_offsets(output).await
+        invocation.delete_offsets(output).await
     }
 }
 

@@ -205,7 +205,8 @@ pub(super) fn parse(args: &[String], print_notice: impl FnOnce(&str)) -> Result<
     parsed.forbid(GROUP, &[LIST])?;
     parsed.forbid(TOPIC, &[LIST, DESCRIBE])?;
     if parsed.count(ACTIONS) != 1 {
-        let actions: Vec<String> = ACTIONS.iter().map(|act| format!("--{}", act.name)).collect();
+        let actions: Vec<String> =
+            ACTIONS.iter().map(|action| format!("--{}", action.name)).collect();
         let actions = actions.join(", ");
         return Err(Stop::Usage(format!("Command must include exactly one action: {actions}")));
     }
@@ -213,12 +214,12 @@ pub(super) fn parse(args: &[String], print_notice: impl FnOnce(&str)) -> Result<
 }
 
 /// Returns a usage error if neither a group nor all groups are selected.
-fn check_scope(parsed: &Parsed, act: Opt) -> Result<(), Stop> {
+fn check_scope(parsed: &Parsed, action: Opt) -> Result<(), Stop> {
     if parsed.count(&[GROUP, ALL_GROUPS]) > 0 {
         return Ok(());
     }
-    let act = act.name;
-    Err(Stop::Usage(format!("Option [{act}] takes one of these options: [group], [all-groups]")))
+    let action = action.name;
+    Err(Stop::Usage(format!("Option [{action}] takes one of these options: [group], [all-groups]")))
 }
 
 fn check_describe(parsed: &Parsed) -> Result<(), Stop> {
@@ -281,9 +282,9 @@ pub(super) fn check_exclusive(parsed: &Parsed, options: &[Opt]) -> Result<(), St
     Ok(())
 }
 
-/// Returns a usage error with this message if `is_wrong`.
-pub(super) fn refuse(is_wrong: bool, message: &str) -> Result<(), Stop> {
-    if is_wrong { Err(Stop::Usage(message.into())) } else { Ok(()) }
+/// Returns a usage error with this message if `is_invalid`.
+pub(super) fn refuse(is_invalid: bool, message: &str) -> Result<(), Stop> {
+    if is_invalid { Err(Stop::Usage(message.into())) } else { Ok(()) }
 }
 
 /// Returns a usage error unless exactly one of `--dry-run` and `--execute` is given.
@@ -293,16 +294,16 @@ pub(super) fn check_execution(parsed: &Parsed) -> Result<(), Stop> {
     refuse(count == 0, "Option [reset-offsets] takes the option: [execute] or [dry-run]")
 }
 
-/// Checks the options of `--describe` for share and streams groups. `parts` are the alternatives,
+/// Checks the options of `--describe` for share and streams groups. `views` are the alternatives,
 /// sorted by name.
-pub(super) fn check_parts(parsed: &Parsed, parts: &[Opt]) -> Result<(), Stop> {
+pub(super) fn check_describe_views(parsed: &Parsed, views: &[Opt]) -> Result<(), Stop> {
     refuse(
         parsed.count(&[GROUP, ALL_GROUPS]) == 0,
         "Option [describe] takes one of these options: [all-groups], [group]",
     )?;
-    let names: Vec<String> = parts.iter().map(|part| format!("[{}]", part.name)).collect();
+    let names: Vec<String> = views.iter().map(|view| format!("[{}]", view.name)).collect();
     refuse(
-        parsed.count(parts) > 1,
+        parsed.count(views) > 1,
         &format!("Option [describe] takes at most one of these options: {}", names.join(", ")),
     )?;
     refuse(parsed.value(STATE)?.is_some(), "Option [describe] does not take a value for [state]")

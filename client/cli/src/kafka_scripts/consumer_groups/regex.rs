@@ -1,7 +1,7 @@
 //! `--validate-regex`: checks whether a group can subscribe with a regular expression.
 
 /// Maps the regex crate's error messages to those of RE2, the regex engine that Kafka uses.
-const FAULTS: &[(&str, &str)] = &[
+const RE2_MESSAGES: &[(&str, &str)] = &[
     ("unclosed group", "missing closing )"),
     ("unopened group", "unexpected )"),
     ("unclosed character class", "missing closing ]"),
@@ -17,7 +17,7 @@ pub(super) fn validate(text: &str) -> String {
         return format!("The regular expression `{text}` is valid.");
     };
     let error = error.to_string();
-    let known = FAULTS.iter().find(|(ours, _)| error.contains(ours));
-    let fault = known.map_or("invalid regular expression", |(_, theirs)| *theirs);
-    format!("The regular expression `{text}` is invalid: {fault}.")
+    let known = RE2_MESSAGES.iter().find(|(ours, _)| error.contains(ours));
+    let message = known.map_or("invalid regular expression", |(_, theirs)| *theirs);
+    format!("The regular expression `{text}` is invalid: {message}.")
 }

@@ -6,10 +6,10 @@ use protocol::ids::TopicPartition;
 
 use super::options::{ALL_TOPICS, DRY_RUN, EXECUTE, EXPORT, FROM_FILE, GROUP, TOPIC};
 use super::plan::{self, Plan};
-use super::{Call, print_error};
+use super::{Invocation, print_error};
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_map_order};
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Computes new offsets for the groups, commits them with `--execute`, and prints them.
     pub(super) async fn reset(&self, output: &mut Output) -> Result<(), Stop> {
         let groups = self.groups(output).await?;
@@ -90,20 +90,21 @@ impl Call<'_> {
     pub(super) async fn check(&self, partitions: &[TopicPartition]) -> Result<(), JavaException> {
         let topics = self.topics_of(partitions).await;
         let topics = topics.map_err(|exception| exception.in_execution().in_runtime())?;
-        let leader = |of: &TopicPartition| {
+        let describe = |of: &TopicPartition| {
             let topic = topics.iter().find(|topic| topic.name == of.topic)?;
             topic.partitions.iter().find(|partition| partition.index == of.partition)
         };
-        let listed = |wrong: &dyn Fn(&TopicPartition) -> bool| {
+        let listed = |is_invalid: &dyn Fn(&TopicPartition) -> bool| {
             let names: Vec<String> =
-                partitions.iter().filter(|of| wrong(of)).map(ToString::to_string).collect();
+                partitions.iter().filter(|of| is_invalid(of)).map(ToString::to_string).collect();
             Some(names.join(",")).filter(|names| !names.is_empty())
         };
-        if let Some(names) = listed(&|of| leader(of).is_none()) {
+        if let Some(names) = listed(&|of| describe(of).is_none()) {
             let message = format!("The partitions \"{names}\" do not exist");
             return Err(JavaException::kafka("UnknownTopicOrPartitionException", message));
         }
-        if let Some(names) = listed(&|of| leader(of).is_some_and(|found| found.leader.is_none())) {
+        if let Some(names) = listed(&|of| describe(of).is_some_and(|found| found.leader.is_none()))
+        {
             let message = format!("The partitions \"{names}\" have no leader");
             return Err(JavaException::kafka("LeaderNotAvailableException", message));
         }

@@ -7,7 +7,7 @@ use client::admin::{
 };
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
 
-use super::{Call, MISSING};
+use super::{Invocation, MISSING};
 use crate::kafka_scripts::JavaException;
 
 /// One row.
@@ -45,7 +45,7 @@ impl Row {
     }
 }
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Returns the rows of a group. Assigned partitions come first, grouped by member, starting
     /// with the member that has the most partitions. Unassigned partitions follow.
     pub(super) async fn rows(&self, group: &GroupDescription) -> Result<Vec<Row>, JavaException> {
@@ -61,17 +61,17 @@ impl Call<'_> {
                 (member.member_id.clone(), format!("/{}", member.host), member.client_id.clone());
             rows.extend(self.rows_of(group, &member.assignment, &committed, &owner).await?);
         }
-        let left: Vec<TopicPartition> =
+        let remaining: Vec<TopicPartition> =
             committed.keys().filter(|of| !assigned.contains(of)).cloned().collect();
         let unassigned = (MISSING.into(), MISSING.into(), MISSING.into());
-        rows.extend(self.rows_of(group, &left, &committed, &unassigned).await?);
+        rows.extend(self.rows_of(group, &remaining, &committed, &unassigned).await?);
         Ok(rows)
     }
 
     /// Returns a group's committed offsets, or the start offsets of a share group.
     pub(super) async fn committed(&self, group: &str) -> Result<GroupOffsets, JavaException> {
         let committed =
-            self.client.admin.positions(group, self.family == super::Family::Share).await;
+            self.client.admin.positions(group, self.group_kind == super::GroupKind::Share).await;
         committed.map_err(|error| JavaException::wrapped(error).in_runtime())
     }
 

@@ -8,11 +8,11 @@ use super::options::{
     TO_OFFSET,
 };
 use super::plan::{self, Plan};
-use super::{Call, print_error, time};
+use super::{Invocation, print_error, time};
 use crate::clock;
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_order, json, partition_hash};
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Computes the new offsets for these partitions of a group.
     pub(super) async fn plan(
         &self,
@@ -72,16 +72,17 @@ impl Call<'_> {
         output: &mut Output,
     ) -> Result<Plan, Stop> {
         let found = self.offsets_at(partitions, OffsetAt::Timestamp(TimestampMs(at))).await?;
-        let (found, late): (Vec<_>, Vec<_>) =
+        let (found, without_offset): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|(_, offset)| offset.is_some());
-        let late: Vec<TopicPartition> = late.into_iter().map(|(of, _)| of).collect();
-        for of in hash_order(late.clone(), partition_hash) {
+        let without_offset: Vec<TopicPartition> =
+            without_offset.into_iter().map(|(of, _)| of).collect();
+        for of in hash_order(without_offset.clone(), partition_hash) {
             output.line(format!(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
                 of.partition, of.topic
             ));
         }
-        let mut plan = self.reset_to(&late, OffsetAt::End).await?;
+        let mut plan = self.reset_to(&without_offset, OffsetAt::End).await?;
         plan.extend(found.into_iter().filter_map(|(of, offset)| Some((of, offset?))));
         Ok(plan)
     }

@@ -6,11 +6,11 @@ use client::admin::{ListedGroup, TopicDescription};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use super::options::{ALL_GROUPS, GROUP, TOPIC};
-use super::{Call, Family};
+use super::{GroupKind, Invocation};
 use crate::kafka_scripts::java::topic_name;
 use crate::kafka_scripts::{JavaException, Output, hash_map_order};
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Returns the groups selected with `--group` or `--all-groups`.
     pub(super) async fn groups(&self, output: &mut Output) -> Result<Vec<String>, JavaException> {
         if !self.parsed.has(ALL_GROUPS) {
@@ -21,16 +21,16 @@ impl Call<'_> {
         Ok(groups.into_iter().map(|group| group.group).collect())
     }
 
-    /// Returns every group of the tool's family, in the same order as Kafka's tool.
+    /// Returns every group of the tool's kind, in the same order as Kafka's tool.
     pub(super) async fn consumer_groups(
         &self,
         output: &mut Output,
     ) -> Result<Vec<ListedGroup>, JavaException> {
         let mut groups = self.client.groups(output).await?;
-        groups.retain(|group| match self.family {
-            Family::Consumer => matches!(group.protocol_type.as_str(), "" | "consumer"),
-            Family::Share => group.is_share(),
-            Family::Streams => group.is_streams(),
+        groups.retain(|group| match self.group_kind {
+            GroupKind::Consumer => matches!(group.protocol_type.as_str(), "" | "consumer"),
+            GroupKind::Share => group.is_share(),
+            GroupKind::Streams => group.is_streams(),
         });
         Ok(hash_map_order(groups, |group| group.group.clone()))
     }
@@ -42,7 +42,7 @@ impl Call<'_> {
         let mut partitions = Vec::new();
         let mut topics = Vec::new();
         let option =
-            if self.family == Family::Streams { super::streams::INPUT_TOPIC } else { TOPIC };
+            if self.group_kind == GroupKind::Streams { super::streams::INPUT_TOPIC } else { TOPIC };
         for text in self.parsed.values(option)? {
             if text.contains(':') {
                 partitions.extend(listed_partitions(&text)?)

@@ -10,7 +10,7 @@ use client::error::Error;
 use protocol::ids::NodeId;
 
 use super::argparse::{Parsed, Refused};
-use super::lazy_admin::{LazyAdmin, command_config, unassigned};
+use super::lazy_admin::{LazyAdmin, command_config, node_assignment_timeout};
 use super::{JavaException, Output, Script};
 use options::{
     BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, COMMAND_CONFIG, DESCRIBE, DISABLE, FEATURE,
@@ -73,8 +73,8 @@ async fn features(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaExcept
     match command {
         DESCRIBE => describe(parsed.number(&NODE_ID), &client, output).await?,
         DISABLE => {
-            let off = parsed.texts(&FEATURE).into_iter().map(|name| (name, 0)).collect();
-            update::update(command, off, parsed, &client, output).await?;
+            let disabled = parsed.texts(&FEATURE).into_iter().map(|name| (name, 0)).collect();
+            update::update(command, disabled, parsed, &client, output).await?;
         }
         _ => {
             let wanted = update::wanted(command, parsed, output)?;
@@ -97,7 +97,7 @@ async fn describe(
     let fetch = || client.admin.features(node.map(NodeId));
     let features = client.admin.cluster().retrying(fetch).await.map_err(|error| match error {
         // The node was not reachable, even after several attempts.
-        Error::Unreachable { .. } => unassigned("describeFeatures").in_execution(),
+        Error::Unreachable { .. } => node_assignment_timeout("describeFeatures").in_execution(),
         error => JavaException::wrapped(error),
     })?;
     let epoch = features.epoch.map_or_else(|| "-".into(), |epoch| epoch.to_string());

@@ -65,12 +65,13 @@ pub(super) fn metadata_level(release: &str) -> Result<i16, String> {
         (Some(major), Some(minor), Some(_)) => format!("{major}.{minor}"),
         _ => release.to_owned(),
     };
-    let done = METADATA_VERSIONS.iter().position(|version| *version == LATEST).unwrap_or_default();
-    let is_it = |(number, version): &(usize, &&str)| {
+    let latest_stable =
+        METADATA_VERSIONS.iter().position(|version| *version == LATEST).unwrap_or_default();
+    let is_match = |(number, version): &(usize, &&str)| {
         let of = version.split('-').next();
-        **version == short || (of == Some(&short) && *number <= done)
+        **version == short || (of == Some(&short) && *number <= latest_stable)
     };
-    let found = METADATA_VERSIONS.iter().enumerate().rfind(is_it);
+    let found = METADATA_VERSIONS.iter().enumerate().rfind(is_match);
     let level = found.and_then(|(number, _)| i16::try_from(number).ok());
     level.map(|number| FIRST_LEVEL + number).ok_or_else(|| {
         let all = METADATA_VERSIONS.join(", ");

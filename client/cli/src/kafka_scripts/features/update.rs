@@ -105,18 +105,21 @@ pub(super) async fn update(
     };
     changes.sort();
     for (name, level) in &changes {
-        let is_off = command == DISABLE;
+        let is_disabling = command == DISABLE;
         output.line(match (&outcome, dry_run) {
             (Err(exception), _) => {
                 let could = if dry_run { "Can not" } else { "Could not" };
-                let to = if is_off { String::new() } else { format!(" to {level}") };
+                let to = if is_disabling { String::new() } else { format!(" to {level}") };
                 format!("{could} {command} {name}{to}. {}", exception.message())
             }
             (Ok(()), _) => {
-                let done = if dry_run { "can be" } else { "was" };
-                let to =
-                    if is_off { "disabled.".into() } else { format!("{command}d to {level}.") };
-                format!("{name} {done} {to}")
+                let verb = if dry_run { "can be" } else { "was" };
+                let to = if is_disabling {
+                    "disabled.".into()
+                } else {
+                    format!("{command}d to {level}.")
+                };
+                format!("{name} {verb} {to}")
             }
         });
     }

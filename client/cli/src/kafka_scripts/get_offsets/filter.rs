@@ -49,12 +49,12 @@ impl Filter {
 
     /// Returns whether this partition matches.
     pub(super) fn matches(&self, topic: &str, partition: i32) -> bool {
-        self.0.iter().any(|rule| rule.topic.is_match(topic) && rule.partitions.take(partition))
+        self.0.iter().any(|rule| rule.topic.is_match(topic) && rule.partitions.includes(partition))
     }
 }
 
 impl Partitions {
-    fn take(&self, partition: i32) -> bool {
+    fn includes(&self, partition: i32) -> bool {
         match self {
             Self::All => true,
             Self::Among(numbers) => numbers.contains(&partition),
@@ -64,11 +64,11 @@ impl Partitions {
 }
 
 fn numbers(list: &str) -> Result<Vec<i32>, JavaException> {
-    let wrong = || {
+    let invalid = || {
         let expected = "--partitions expects a comma separated list of numeric partition ids";
         JavaException::terse(format!("{expected}, but received: {list}"))
     };
-    list.split(',').map(|text| text.parse().map_err(|_| wrong())).collect()
+    list.split(',').map(|text| text.parse().map_err(|_| invalid())).collect()
 }
 
 fn rule(text: &str) -> Result<Rule, JavaException> {
@@ -99,7 +99,7 @@ mod tests {
     fn rules_are_patterns_of_topics_and_ranges_of_partitions() {
         let matches = |text: &str, topic: &str, partition: i32| {
             let rule = rule(text).expect("a rule");
-            rule.topic.is_match(topic) && rule.partitions.take(partition)
+            rule.topic.is_match(topic) && rule.partitions.includes(partition)
         };
         assert!(matches("a.*", "abc", 7) && !matches("a", "abc", 7));
         assert!(matches(":3", "x", 3) && !matches(":3", "x", 4));

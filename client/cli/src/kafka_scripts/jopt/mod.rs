@@ -192,7 +192,7 @@ impl Parser {
     }
 
     /// Returns whether the tool has an option with this name.
-    pub(super) fn knows(&self, name: &str) -> bool {
+    pub(super) fn supports(&self, name: &str) -> bool {
         self.option(name).is_some()
     }
 

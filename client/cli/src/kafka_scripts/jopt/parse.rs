@@ -31,7 +31,7 @@ impl Parser {
     /// Parses the command line. Values are only validated when they are read.
     pub fn parse(&self, args: &[String]) -> Result<Parsed, Stop> {
         self.read(args).or_else(|_| {
-            let tool = Tool { script: self.script(), knows: &|name| self.knows(name) };
+            let tool = Tool { script: self.script(), supports: &|name| self.supports(name) };
             Ok(self.read(&tool.modernize(args).map_err(Stop::RemovedOption)?)?)
         })
     }

@@ -44,7 +44,7 @@ impl Assignment {
     /// Parses a file.
     pub(super) fn read(text: &str) -> Result<Self, JavaException> {
         let file: Value =
-            serde_json::from_str(text).map_err(|error| wrong_file(error.to_string()))?;
+            serde_json::from_str(text).map_err(|error| invalid_input(error.to_string()))?;
         let mut assignment = Self::default();
         for partition in entries(&file, "partitions")? {
             assignment.add(partition)?;
@@ -80,7 +80,7 @@ impl Assignment {
     }
 
     /// Like [`Assignment::replicas`], but fails if the assignment is invalid.
-    pub(super) fn executable(&self) -> Result<Replicas, JavaException> {
+    pub(super) fn validated(&self) -> Result<Replicas, JavaException> {
         if self.partitions.is_empty() {
             return Err(failed("Partition reassignment list cannot be empty"));
         }
@@ -115,7 +115,7 @@ impl Assignment {
 /// Parses the topics in a file for `--generate`.
 pub(super) fn topics(text: &str) -> Result<Vec<String>, JavaException> {
     let file: Value = serde_json::from_str(text)
-        .map_err(|_| wrong_file("The input string is not a valid JSON"))?;
+        .map_err(|_| invalid_input("The input string is not a valid JSON"))?;
     let topic = |entry: &Value| json::text(json::field(entry, "topic")?);
     entries(&file, "topics")?.iter().map(topic).collect()
 }
@@ -124,7 +124,7 @@ pub(super) fn topics(text: &str) -> Result<Vec<String>, JavaException> {
 fn entries<'a>(file: &'a Value, name: &str) -> Result<&'a [Value], JavaException> {
     let version = json::optional(file, "version")?.map_or(Ok(VERSION), json::integer)?;
     if version != VERSION {
-        return Err(wrong_file(format!("Not supported version field value {version}")));
+        return Err(invalid_input(format!("Not supported version field value {version}")));
     }
     json::optional(file, name)?.map_or(Ok(&[]), json::array)
 }
@@ -152,7 +152,7 @@ pub(super) fn failed(message: impl Into<String>) -> JavaException {
 }
 
 /// Creates the exception for invalid input.
-pub(super) fn wrong_file(message: impl Into<String>) -> JavaException {
+pub(super) fn invalid_input(message: impl Into<String>) -> JavaException {
     JavaException::new("org.apache.kafka.tools.AdminOperationException", message)
 }
 
@@ -173,7 +173,7 @@ mod tests {
     fn invalid_assignments_are_rejected() {
         let refusal = |partitions: &str| {
             let text = format!("{{\"partitions\":[{partitions}]}}");
-            let refused = Assignment::read(&text).and_then(|read| read.executable());
+            let refused = Assignment::read(&text).and_then(|read| read.validated());
             refused.expect_err("it is wrong").message().to_owned()
         };
         let one = r#"{"topic":"a","partition":0,"replicas":[1,2,2,1]}"#;

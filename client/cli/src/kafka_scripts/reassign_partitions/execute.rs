@@ -36,7 +36,7 @@ pub(super) async fn execute(
     let rates = Rates::of(parsed)?;
     let timeout = timeout(parsed)?;
     let file = Assignment::read(&text)?;
-    let targets = file.executable()?;
+    let targets = file.validated()?;
     let ongoing = super::ongoing(client, output).await?;
     if !parsed.has(ADDITIONAL) && !ongoing.is_empty() {
         return Err(JavaException::terse(ONGOING));
@@ -100,11 +100,11 @@ impl Rates {
         }
         if let Some(rate) = self.between_brokers {
             let Moves { ongoing, current, targets, .. } = moves;
-            throttles::limit_copies(client, ongoing, current, targets, rate).await?;
+            throttles::throttle_replication(client, ongoing, current, targets, rate).await?;
             output.line(format!("The inter-broker throttle limit was set to {rate} B/s"));
         }
         if let Some(rate) = self.between_log_dirs {
-            throttles::limit_log_dirs(client, moves.file.log_dirs.keys(), rate).await?;
+            throttles::throttle_log_dir_moves(client, moves.file.log_dirs.keys(), rate).await?;
             output.line(format!("The replica-alter-dir throttle limit was set to {rate} B/s"));
         }
         Ok(())
@@ -126,8 +126,9 @@ fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, JavaException>
     existing(view, topics.into_iter().collect())?;
     let missing: Vec<_> = of.keys().filter(|id| view.partition(id).is_none()).collect();
     if missing.is_empty() {
-        let held = |id: &TopicPartition| Some((id.clone(), view.partition(id)?.replicas.clone()));
-        return Ok(of.keys().filter_map(held).collect());
+        let current_replicas =
+            |id: &TopicPartition| Some((id.clone(), view.partition(id)?.replicas.clone()));
+        return Ok(of.keys().filter_map(current_replicas).collect());
     }
     let missing = hash_order(missing, |id| partition_hash(id));
     let message = format!("Unable to find partition: {}", join(missing, ", "));
@@ -149,8 +150,8 @@ pub(super) async fn cancel(
     if moving.is_empty() {
         output.line("None of the specified partition reassignments are active.");
     } else {
-        let back = moving.keys().map(|id| (id.clone(), None)).collect();
-        change(client, back, ReplicationFactor::MayChange, |count| {
+        let cancellations = moving.keys().map(|id| (id.clone(), None)).collect();
+        change(client, cancellations, ReplicationFactor::MayChange, |count| {
             format!("Error cancelling partition reassignment{} for:", plural(count))
         })
         .await?;
@@ -158,12 +159,12 @@ pub(super) async fn cancel(
         let names = join(moving.keys(), ",");
         output.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
-    let back = log_dirs::moving(client, &file.log_dirs).await?;
-    if back.is_empty() {
+    let cancellations = log_dirs::moving(client, &file.log_dirs).await?;
+    if cancellations.is_empty() {
         // Like Kafka's tool, print this message without a line break.
         output.text("None of the specified partition moves are active.")
     } else {
-        log_dirs::start_moves(client, back, timeout, output).await?
+        log_dirs::start_moves(client, cancellations, timeout, output).await?
     }
     if parsed.has(PRESERVE_THROTTLES) {
         Ok(())

@@ -10,7 +10,7 @@ use client::cluster::{ClusterView, TopicSelection};
 use protocol::ids::{NodeId, TopicName};
 use protocol::placement::Planner;
 
-use super::assignment::{self, Replicas, failed, wrong_file};
+use super::assignment::{self, Replicas, failed, invalid_input};
 use super::options::{BROKER_LIST, DISABLE_RACK_AWARE, TOPICS_TO_MOVE_JSON_FILE};
 use super::{existing, log_dirs, replicas_of};
 use crate::commands::placement;
@@ -33,10 +33,10 @@ pub(super) async fn generate(
     let topics: BTreeSet<TopicName> =
         existing(&view, topics)?.into_iter().map(|topic| topic.name.clone()).collect();
     view.topics.retain(|name, _| topics.contains(name));
-    let current = held(&view);
+    let current = current_replicas(&view);
     let dirs = log_dirs::current(client, replicas_of(&current, &view)).await?;
     view.brokers.retain(|id, _| brokers.contains(id));
-    arrange_racks(&mut view, !parsed.has(DISABLE_RACK_AWARE))?;
+    check_racks(&mut view, !parsed.has(DISABLE_RACK_AWARE))?;
     let proposed = proposed(&view)?;
     output.line("Current partition replica assignment");
     output.line(assignment::to_json(&current, &dirs));
@@ -48,36 +48,36 @@ pub(super) async fn generate(
 fn brokers(list: &str) -> Result<Vec<NodeId>, JavaException> {
     let ids = list.trim_end_matches(',').split(',').map(broker_ids::parse);
     let ids = ids.collect::<Result<Vec<_>, _>>()?;
-    let twice = duplicates(&ids, broker_ids::hash);
-    if twice.is_empty() {
+    let repeated = duplicates(&ids, broker_ids::hash);
+    if repeated.is_empty() {
         Ok(ids)
     } else {
-        let twice = broker_ids::bracketed(&twice);
-        Err(failed(format!("Broker list contains duplicate entries: {twice}")))
+        let repeated = broker_ids::bracketed(&repeated);
+        Err(failed(format!("Broker list contains duplicate entries: {repeated}")))
     }
 }
 
 fn topics(text: &str) -> Result<Vec<String>, JavaException> {
     let topics = assignment::topics(text)?;
-    let twice = duplicates(&topics, |topic| string_hash(topic));
-    if twice.is_empty() {
+    let repeated = duplicates(&topics, |topic| string_hash(topic));
+    if repeated.is_empty() {
         Ok(topics)
     } else {
-        let twice = twice.join(", ");
+        let repeated = repeated.join(", ");
         let what = "List of topics to reassign contains duplicate entries";
-        Err(failed(format!("{what}: [{twice}]")))
+        Err(failed(format!("{what}: [{repeated}]")))
     }
 }
 
 /// Returns the current replicas of all partitions in the view.
-fn held(view: &ClusterView) -> Replicas {
+fn current_replicas(view: &ClusterView) -> Replicas {
     placement::partitions(view).into_iter().map(|one| (one.id, one.replicas)).collect()
 }
 
 /// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have
 /// a rack.
-fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaException> {
-    if !matter {
+fn check_racks(view: &mut ClusterView, is_rack_aware: bool) -> Result<(), JavaException> {
+    if !is_rack_aware {
         for broker in view.brokers.values_mut() {
             broker.rack = None;
         }
@@ -86,7 +86,7 @@ fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaExcepti
     if without == 0 || without == view.brokers.len() {
         return Ok(());
     }
-    Err(wrong_file(
+    Err(invalid_input(
         "Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without \
          rack information.",
     ))
@@ -94,8 +94,8 @@ fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), JavaExcepti
 
 /// Proposes replicas on the brokers of the view.
 fn proposed(view: &ClusterView) -> Result<Replicas, JavaException> {
-    let held = held(view);
-    let factor = held.values().map(Vec::len).max().unwrap_or(0);
+    let existing_replicas = current_replicas(view);
+    let factor = existing_replicas.values().map(Vec::len).max().unwrap_or(0);
     let refused =
         |message: String| Err(JavaException::kafka("InvalidReplicationFactorException", message));
     match view.brokers.len() {
@@ -117,7 +117,7 @@ fn proposed(view: &ClusterView) -> Result<Replicas, JavaException> {
         planner.drain(unlisted).expect("there are enough brokers for all replicas");
     }
     planner.balance();
-    Ok(held.into_iter().chain(placement::targets(&planner.moves())).collect())
+    Ok(existing_replicas.into_iter().chain(placement::targets(&planner.moves())).collect())
 }
 
 #[cfg(test)]

@@ -49,7 +49,7 @@ async fn reassign_partitions(args: &[String], output: &mut Output) -> u8 {
             return handled.unwrap_or_else(|exception| output.uncaught(&exception));
         }
     };
-    let Err(exception) = act(&parsed, output).await else { return 0 };
+    let Err(exception) = run_action(&parsed, output).await else { return 0 };
     let message = exception.message();
     output.line(if exception.is_a("TerseException") {
         message.to_owned()
@@ -59,7 +59,7 @@ async fn reassign_partitions(args: &[String], output: &mut Output) -> u8 {
     1
 }
 
-async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
+async fn run_action(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
     let client = &lazy_admin(parsed)?;
     if parsed.has(VERIFY) {
         verify::verify(parsed, client, output).await

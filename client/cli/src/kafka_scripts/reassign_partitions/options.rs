@@ -183,20 +183,20 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
         let message = format!("Command must include exactly one action: {}", all.join(", "));
         return Err(Stop::Usage(message));
     };
-    let wrong = match parsed.count(&[BOOTSTRAP_SERVER, BOOTSTRAP_CONTROLLER]) {
+    let problem = match parsed.count(&[BOOTSTRAP_SERVER, BOOTSTRAP_CONTROLLER]) {
         0 => Some("Please specify either --bootstrap-server or --bootstrap-controller"),
         1 => None,
         _ => Some("Please don't specify both --bootstrap-server and --bootstrap-controller"),
     };
-    if let Some(wrong) = wrong {
-        return Err(Stop::Usage(wrong.into()));
+    if let Some(problem) = problem {
+        return Err(Stop::Usage(problem.into()));
     }
     parsed.require(action.required)?;
-    let fits = |name: &&str| {
-        let mut fitting = action.required.iter().chain(action.allowed).chain([&action.option]);
-        fitting.any(|option| option.name == *name)
+    let is_allowed = |name: &&str| {
+        let mut permitted = action.required.iter().chain(action.allowed).chain([&action.option]);
+        permitted.any(|option| option.name == *name)
     };
-    let other = parsed.order(OPTIONS).find(|name| !fits(name));
+    let other = parsed.order(OPTIONS).find(|name| !is_allowed(name));
     match other {
         None => Ok(parsed),
         Some(other) => Err(Stop::Usage(format!(

@@ -20,14 +20,14 @@ const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
 
 /// The source and target replicas of a partition.
 #[derive(Clone, Debug, Default)]
-struct Copying {
+struct PartitionMove {
     from: BTreeSet<NodeId>,
     to: BTreeSet<NodeId>,
 }
 
 /// Throttles replication for the moves from `current` to `targets`, and for reassignments in
 /// progress.
-pub(super) async fn limit_copies(
+pub(super) async fn throttle_replication(
     client: &LazyAdmin,
     ongoing: &BTreeMap<TopicPartition, Reassignment>,
     current: &Replicas,
@@ -36,11 +36,11 @@ pub(super) async fn limit_copies(
 ) -> Result<(), JavaException> {
     let copies = copies(ongoing, current, targets);
     let mut topics: BTreeMap<&TopicName, [BTreeSet<String>; 2]> = BTreeMap::new();
-    for (id, copying) in &copies {
+    for (id, partition_move) in &copies {
         let [from, to] = topics.entry(&id.topic).or_default();
         let named = |broker: &NodeId| format!("{}:{broker}", id.partition);
-        from.extend(copying.from.iter().map(named));
-        to.extend(copying.to.iter().map(named));
+        from.extend(partition_move.from.iter().map(named));
+        to.extend(partition_move.to.iter().map(named));
     }
     for (topic, [from, to]) in topics {
         let listed = |replicas: BTreeSet<String>| {
@@ -52,12 +52,14 @@ pub(super) async fn limit_copies(
         ];
         alter(client, &Resource::Topic(topic.to_string()), &changes).await?;
     }
-    let brokers = copies.values().flat_map(|copying| copying.from.iter().chain(&copying.to));
+    let brokers = copies
+        .values()
+        .flat_map(|partition_move| partition_move.from.iter().chain(&partition_move.to));
     limit(client, brokers.copied(), &[LEADER_RATE, FOLLOWER_RATE], bytes_per_second).await
 }
 
 /// Limits the rate of moves between log directories on the brokers of these replicas.
-pub(super) async fn limit_log_dirs(
+pub(super) async fn throttle_log_dir_moves(
     client: &LazyAdmin,
     replicas: impl Iterator<Item = &Replica>,
     bytes_per_second: i64,
@@ -84,19 +86,21 @@ fn copies(
     ongoing: &BTreeMap<TopicPartition, Reassignment>,
     current: &Replicas,
     targets: &Replicas,
-) -> BTreeMap<TopicPartition, Copying> {
+) -> BTreeMap<TopicPartition, PartitionMove> {
     let known = |(id, moving): (&TopicPartition, &Reassignment)| {
         let to: BTreeSet<NodeId> = moving.adding.iter().copied().collect();
         let from = moving.replicas.iter().copied().filter(|broker| !to.contains(broker)).collect();
-        (id.clone(), Copying { from, to })
+        (id.clone(), PartitionMove { from, to })
     };
-    let mut copies: BTreeMap<TopicPartition, Copying> = ongoing.iter().map(known).collect();
+    let mut copies: BTreeMap<TopicPartition, PartitionMove> = ongoing.iter().map(known).collect();
     for (id, target) in targets {
-        let held = || current.get(id).into_iter().flatten().copied().collect();
-        let copying = copies
-            .entry(id.clone())
-            .or_insert_with(|| Copying { from: held(), ..Copying::default() });
-        copying.to = target.iter().copied().filter(|id| !copying.from.contains(id)).collect();
+        let current_replicas = || current.get(id).into_iter().flatten().copied().collect();
+        let partition_move = copies.entry(id.clone()).or_insert_with(|| PartitionMove {
+            from: current_replicas(),
+            ..PartitionMove::default()
+        });
+        partition_move.to =
+            target.iter().copied().filter(|id| !partition_move.from.contains(id)).collect();
     }
     copies
 }

@@ -34,8 +34,8 @@ pub(super) async fn verify(
     });
     let (messages, done): (Vec<String>, Vec<bool>) = progress.unzip();
     output.line(messages.join("\n"));
-    let is_over = ongoing.is_empty() && done.iter().all(|done| *done);
-    if is_over && !parsed.has(PRESERVE_THROTTLES) {
+    let is_complete = ongoing.is_empty() && done.iter().all(|done| *done);
+    if is_complete && !parsed.has(PRESERVE_THROTTLES) {
         throttles::clear(client, &targets, output).await
     } else {
         Ok(())
@@ -44,13 +44,13 @@ pub(super) async fn verify(
 
 /// Returns the result for a partition without a current reassignment.
 fn outcome(view: &ClusterView, id: &TopicPartition, target: &[NodeId]) -> String {
-    let held = view.partition(id).map_or(&[][..], |partition| &partition.replicas);
-    if held == target {
+    let current = view.partition(id).map_or(&[][..], |partition| &partition.replicas);
+    if current == target {
         return format!("Reassignment of partition {id} is completed.");
     }
-    let [held, target] = [held, target].map(broker_ids::joined);
+    let [current, target] = [current, target].map(broker_ids::joined);
     format!(
-        "There is no active reassignment of partition {id}, but replica set is {held} rather than {target}."
+        "There is no active reassignment of partition {id}, but replica set is {current} rather than {target}."
     )
 }
 

@@ -18,8 +18,8 @@ pub(super) async fn alter(
     select::ensure_found(parsed, &topics)?;
     let view = client.admin.cluster().view();
     for topic in &topics {
-        let there = view.topics.get(topic).map_or(0, |topic| topic.partitions.len());
-        let new = assignment.get(there.min(assignment.len())..).unwrap_or_default();
+        let current_count = view.topics.get(topic).map_or(0, |topic| topic.partitions.len());
+        let new = assignment.get(current_count.min(assignment.len())..).unwrap_or_default();
         let new = (!assignment.is_empty()).then_some(new);
         client.admin.create_partitions_at(topic, count, new).await?;
     }

@@ -33,7 +33,7 @@ pub(super) async fn describe(
     let configs = configs(client, &topics).await?;
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let all_in_sync = partitions.map(replicas).all(Replicas::are_all_in_sync);
-    let reassignments = &Reassignments::unless(all_in_sync, &client.admin).await;
+    let reassignments = &Reassignments::fetch_unless(all_in_sync, &client.admin).await;
     let no_configs = Vec::new();
     for topic in &topics {
         let configs = configs.get(&topic.name).unwrap_or(&no_configs);

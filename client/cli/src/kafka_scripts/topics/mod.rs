@@ -27,7 +27,7 @@ async fn topics(args: &[String], output: &mut Output) -> u8 {
         Ok(prepared) => prepared,
         Err(stop) => return stop.end(&PARSER, output),
     };
-    match act(&parsed, &client, output).await {
+    match run_action(&parsed, &client, output).await {
         Ok(()) => 0,
         Err(exception) => {
             output.line(format!("Error while executing topic command : {}", exception.message()));
@@ -37,7 +37,7 @@ async fn topics(args: &[String], output: &mut Output) -> u8 {
 }
 
 fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LazyAdmin), Stop> {
-    let parsed = options::parse(args, |print_notice| output.error(print_notice))?;
+    let parsed = options::parse(args, |notice| output.error(notice))?;
     if parsed.has(options::IF_EXISTS) && parsed.has(options::TOPIC) && parsed.has(options::TOPIC_ID)
     {
         output.line(
@@ -48,7 +48,7 @@ fn prepare(args: &[String], output: &mut Output) -> Result<(Parsed, LazyAdmin), 
     Ok((parsed, client))
 }
 
-async fn act(
+async fn run_action(
     parsed: &Parsed,
     client: &LazyAdmin,
     output: &mut Output,

@@ -55,7 +55,7 @@ fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), JavaExcepti
 }
 
 /// A value in Java's format, and the reason why it is invalid.
-type Fault = (String, String);
+type Violation = (String, String);
 
 impl ConfigDef {
     fn invalid(&self, value: &str, why: &str) -> JavaException {
@@ -63,42 +63,46 @@ impl ConfigDef {
         JavaException::new("org.apache.kafka.common.config.ConfigException", message)
     }
 
-    fn check(&self, value: &str) -> Result<(), Fault> {
-        let fault = |why: String| (value.to_owned(), why);
-        let no_number = || fault(format!("Not a number of type {}", self.of_type));
+    fn check(&self, value: &str) -> Result<(), Violation> {
+        let violation = |why: String| (value.to_owned(), why);
+        let no_number = || violation(format!("Not a number of type {}", self.of_type));
         match self.of_type {
             "BOOLEAN" if !["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(value)) => {
-                Err(fault("Expected value to be either true or false".into()))
+                Err(violation("Expected value to be either true or false".into()))
             }
-            "INT" => self.within(f64::from(value.parse::<i32>().map_err(|_| no_number())?), value),
-            "LONG" => self.within(value.parse::<i64>().map_err(|_| no_number())? as f64, value),
+            "INT" => {
+                self.check_range(f64::from(value.parse::<i32>().map_err(|_| no_number())?), value)
+            }
+            "LONG" => {
+                self.check_range(value.parse::<i64>().map_err(|_| no_number())? as f64, value)
+            }
             "DOUBLE" => {
                 let number: f64 = value.parse().map_err(|_| no_number())?;
-                self.within(number, &format!("{number:?}"))
+                self.check_range(number, &format!("{number:?}"))
             }
-            "STRING" => self.among(value),
+            "STRING" => self.check_choice(value),
             "LIST" if self.rule == "replicas" => self.replicas(value),
-            "LIST" => list(value).try_for_each(|member| self.among(member)),
+            "LIST" => list(value).try_for_each(|member| self.check_choice(member)),
             _ => Ok(()),
         }
     }
 
-    fn within(&self, number: f64, shown: &str) -> Result<(), Fault> {
+    fn check_range(&self, number: f64, shown: &str) -> Result<(), Violation> {
         let limits = self.rule.strip_prefix("range ").unwrap_or_default().split(' ');
         let limits: Vec<f64> = limits.filter_map(|limit| limit.parse().ok()).collect();
-        let fault = |why: String| Err((shown.to_owned(), why));
+        let violation = |why: String| Err((shown.to_owned(), why));
         match limits[..] {
             [low, high, or] if number != or && !(low..=high).contains(&number) => {
-                fault(format!("Value must be between {low} and {high} or equal to {or}"))
+                violation(format!("Value must be between {low} and {high} or equal to {or}"))
             }
             [_, _, _] => Ok(()),
-            [low, ..] if number < low => fault(format!("Value must be at least {low}")),
-            [_, high] if number > high => fault(format!("Value must be no more than {high}")),
+            [low, ..] if number < low => violation(format!("Value must be at least {low}")),
+            [_, high] if number > high => violation(format!("Value must be no more than {high}")),
             _ => Ok(()),
         }
     }
 
-    fn among(&self, value: &str) -> Result<(), Fault> {
+    fn check_choice(&self, value: &str) -> Result<(), Violation> {
         let Some(words) = self.rule.strip_prefix("among ") else { return Ok(()) };
         if words.split(", ").any(|word| word == value) {
             Ok(())
@@ -107,7 +111,7 @@ impl ConfigDef {
         }
     }
 
-    fn replicas(&self, value: &str) -> Result<(), Fault> {
+    fn replicas(&self, value: &str) -> Result<(), Violation> {
         let number = |text: &str| !text.is_empty() && text.bytes().all(|c| c.is_ascii_digit());
         let pair = |member: &str| {
             member

@@ -40,13 +40,13 @@ pub(super) async fn run(
     let timeout_ms = parsed.number(&MAX_TIMEOUT).unwrap_or(0_i64).saturating_mul(MINUTE_MS);
     let idle_since = TimestampMs(now.get().saturating_sub(timeout_ms));
     let mut open = Vec::new();
-    for some in partitions.chunks(BATCH) {
-        let found = producers(client, some, broker).await;
+    for batch in partitions.chunks(BATCH) {
+        let found = producers(client, batch, broker).await;
         let at = broker.map_or("Optional.empty".into(), |id| format!("Optional[{id}]"));
         let what =
-            format!("Failed to describe producers for {} partitions on broker {at}", some.len());
+            format!("Failed to describe producers for {} partitions on broker {at}", batch.len());
         let found = found.map_err(|error| failure_message(what, error))?;
-        let found = sized_order(found, some.len(), |(of, _)| partition_hash(of));
+        let found = sized_order(found, batch.len(), |(of, _)| partition_hash(of));
         open.extend(open_transactions(found, idle_since));
     }
     let hanging = hanging(client, in_order(&open)).await?;
@@ -88,9 +88,9 @@ async fn partitions(
     };
     let partitions = view.iter().flat_map(|topic| {
         let replicated = topic.partitions.iter().zip(topic.topic_partitions());
-        let here =
-            replicated.filter(|(known, _)| broker.is_none_or(|id| known.replicas.contains(&id)));
-        here.map(|(_, of)| of)
+        let on_broker = replicated
+            .filter(|(metadata, _)| broker.is_none_or(|id| metadata.replicas.contains(&id)));
+        on_broker.map(|(_, of)| of)
     });
     Ok(partitions.collect())
 }

@@ -18,7 +18,7 @@ use protocol::ids::{
 use self::messages::failed;
 use self::options::*;
 use super::argparse::{Arg, Parsed, VERSION};
-use super::lazy_admin::{LazyAdmin, command_config, unassigned};
+use super::lazy_admin::{LazyAdmin, command_config, node_assignment_timeout};
 use super::{JavaException, KAFKA_VERSION, Output, Script, hash_order, partition_hash, table};
 use crate::clock;
 
@@ -138,18 +138,19 @@ async fn describe(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> R
     let what = format!("Failed to describe transaction state of transactional-id `{id}`");
     reach(client, "describeTransactions(api=FIND_COORDINATOR)", &what, output).await?;
     for (id, described) in client.admin.describe_transactions(&[&id]).await {
-        let known = described.map_err(|error| failed(&what, &messages::of_describe(&id, error)))?;
-        let started = known.started.map(TimestampMs::get);
+        let description =
+            described.map_err(|error| failed(&what, &messages::of_describe(&id, error)))?;
+        let started = description.started.map(TimestampMs::get);
         let or_none = |ms: Option<i64>| ms.map_or("None".into(), |ms| ms.to_string());
-        let partitions = hash_order(known.partitions, partition_hash);
+        let partitions = hash_order(description.partitions, partition_hash);
         let partitions: Vec<String> = partitions.iter().map(ToString::to_string).collect();
         let row = [
-            known.coordinator.to_string(),
+            description.coordinator.to_string(),
             id,
-            known.producer.to_string(),
-            known.epoch.to_string(),
-            known.state,
-            known.timeout_ms.to_string(),
+            description.producer.to_string(),
+            description.epoch.to_string(),
+            description.state,
+            description.timeout_ms.to_string(),
             or_none(started),
             or_none(started.map(|started| clock::now().get() - started)),
             partitions.join(","),
@@ -186,7 +187,7 @@ async fn producers(
     let wanted = [of.clone()];
     let each = match broker {
         Some(id) if !client.admin.cluster().view().brokers.contains_key(&id) => {
-            let timeout = unassigned("describeProducers(api=DESCRIBE_PRODUCERS)");
+            let timeout = node_assignment_timeout("describeProducers(api=DESCRIBE_PRODUCERS)");
             return Err(timeout.message().to_owned());
         }
         Some(id) => client.admin.describe_producers_on(id, &wanted).await,

@@ -50,7 +50,7 @@ impl<'a> Check<'_, 'a> {
         };
         let description = "only the {reader} schema lists this item, and the {writer} one allows \
              other values there. Keep the length of the tuple";
-        self.fault(path, kind, description);
+        self.report(path, kind, description);
     }
 
     /// Checks an item that only the writer lists.
@@ -64,6 +64,6 @@ impl<'a> Check<'_, 'a> {
         };
         let description = "only the {writer} schema lists this item, and the {reader} one refuses \
              it. List it in both";
-        self.fault(path, kind, description);
+        self.report(path, kind, description);
     }
 }

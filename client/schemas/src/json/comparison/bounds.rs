@@ -7,7 +7,7 @@ use serde_json::Number;
 use super::check::Check;
 use crate::json::node::Node;
 
-/// A limit, with Confluent's names for its faults.
+/// A limit, with Confluent's names for its incompatibilities.
 pub(super) struct Bound {
     keyword: &'static str,
     /// The order of a reader's limit that is tighter than the writer's.
@@ -70,7 +70,7 @@ impl Check<'_, '_> {
                         "the {{reader}} schema's limit of {reader} is tighter than the \
                          {{writer}} one's, {writer}. Keep the limit"
                     );
-                    self.fault(keyword, bound.tightened, description);
+                    self.report(keyword, bound.tightened, description);
                 }
                 _ => {}
             }
@@ -83,6 +83,6 @@ impl Check<'_, '_> {
             "only the {{reader}} schema has '{keyword}', so it may refuse the {{writer}} \
              one's data. Use the keyword in both or in neither"
         );
-        self.fault(keyword, kind, description);
+        self.report(keyword, kind, description);
     }
 }

@@ -16,18 +16,18 @@ pub(super) struct Check<'c, 'a> {
 /// The result of a check.
 #[derive(Default)]
 pub(super) struct Outcome<'a> {
-    /// Each has its path from the pair.
-    pub(super) findings: Vec<(String, Finding<'a>)>,
+    /// The causes, each with its path from the pair.
+    pub(super) causes: Vec<(String, Cause<'a>)>,
     /// The pairs that it assumed to be compatible.
     pub(super) assumptions: Vec<Pair<'a>>,
 }
 
 /// A reason why a pair is incompatible.
-pub(super) enum Finding<'a> {
-    /// A fault of its own, with Confluent's name for it.
-    Fault { kind: &'static str, description: String },
+pub(super) enum Cause<'a> {
+    /// An incompatibility of the pair itself, with Confluent's name for it.
+    Direct { kind: &'static str, description: String },
     /// An incompatible pair inside it.
-    Inside(Pair<'a>),
+    Nested(Pair<'a>),
 }
 
 impl<'c, 'a> Check<'c, 'a> {
@@ -62,22 +62,27 @@ impl<'c, 'a> Check<'c, 'a> {
     pub(super) fn descend(&mut self, path: &str, reader: Part<'a>, writer: Part<'a>) -> bool {
         let is_compatible = self.reads(reader, writer);
         if !is_compatible {
-            self.outcome.findings.push((path.into(), Finding::Inside(Pair { reader, writer })));
+            self.outcome.causes.push((path.into(), Cause::Nested(Pair { reader, writer })));
         }
         is_compatible
     }
 
     /// Reports an incompatibility.
-    pub(super) fn fault(&mut self, path: &str, kind: &'static str, description: impl Into<String>) {
+    pub(super) fn report(
+        &mut self,
+        path: &str,
+        kind: &'static str,
+        description: impl Into<String>,
+    ) {
         self.outcome
-            .findings
-            .push((path.into(), Finding::Fault { kind, description: description.into() }));
+            .causes
+            .push((path.into(), Cause::Direct { kind, description: description.into() }));
     }
 
     /// Reports an incompatibility that the lenient policy allows.
-    pub(super) fn strict_fault(&mut self, path: &str, kind: &'static str, description: &str) {
+    pub(super) fn report_if_strict(&mut self, path: &str, kind: &'static str, description: &str) {
         if self.comparison.policy == Policy::Strict {
-            self.fault(path, kind, description);
+            self.report(path, kind, description);
         }
     }
 
@@ -116,7 +121,7 @@ impl<'c, 'a> Check<'c, 'a> {
         {
             let description = "the {reader} schema excludes values that the {writer} one allows. \
                  Exclude the same values";
-            self.fault("not", "NOT_TYPE_EXTENDED", description);
+            self.report("not", "NOT_TYPE_EXTENDED", description);
         }
     }
 
@@ -127,6 +132,6 @@ impl<'c, 'a> Check<'c, 'a> {
             "the {{reader}} schema has {reader}, which does not cover {writer} in the \
              {{writer}} one. Keep the type, or use another property"
         );
-        self.fault("", "TYPE_CHANGED", description);
+        self.report("", "TYPE_CHANGED", description);
     }
 }

@@ -14,7 +14,7 @@ pub(super) enum Content<'a> {
     Closed,
 }
 
-/// The keywords of a content model, with Confluent's names for their faults.
+/// The keywords of a content model, with Confluent's names for their incompatibilities.
 pub(super) struct Keywords {
     additional: Keyword,
     unevaluated: Keyword,
@@ -106,9 +106,9 @@ impl Check<'_, '_> {
             let description = "the {reader} schema refuses unlisted content that the {writer} one \
                  allows. Keep the keyword as it was";
             if keywords.is_lenient {
-                self.strict_fault(keyword.name, kind, description);
+                self.report_if_strict(keyword.name, kind, description);
             } else {
-                self.fault(keyword.name, kind, description);
+                self.report(keyword.name, kind, description);
             }
         }
     }

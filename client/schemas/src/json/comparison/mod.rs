@@ -1,8 +1,8 @@
 //! Finds the reasons why one schema cannot read the data of another, by Confluent's rules.
 //!
-//! Schemas are recursive, so a pair of subschemas counts as compatible until a [`Check`] finds a
-//! fault in it. The pairs that relied on it are then checked again. This needs no recursion, and it
-//! ends, because a pair fails only once.
+//! Schemas are recursive, so a pair of subschemas counts as compatible until a [`Check`] finds an
+//! incompatibility in it. The pairs that relied on it are then checked again. This needs no
+//! recursion, and it ends, because a pair fails only once.
 
 mod arrays;
 mod bounds;
@@ -15,7 +15,7 @@ mod unions;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use self::check::{Check, Finding};
+use self::check::{Cause, Check};
 use self::part::{Pair, Part};
 use super::graph::Graph;
 use super::pattern::Pattern;
@@ -67,22 +67,22 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Returns the reasons. A fault in a definition appears once, under the first path that leads
-    /// to it.
+    /// Returns the reasons. An incompatibility in a definition appears once, under the first path
+    /// that leads to it.
     pub(super) fn reasons(mut self) -> Result<Vec<Incompatibility>, Invalid> {
         let mut reasons = Vec::new();
         let mut seen = HashSet::new();
         let mut path = String::from("#");
-        let mut stack = vec![(path.len(), String::new(), Finding::Inside(self.root))];
+        let mut stack = vec![(path.len(), String::new(), Cause::Nested(self.root))];
         while reasons.len() < REASONS_MAX
-            && let Some((parent_length, segment, finding)) = stack.pop()
+            && let Some((parent_length, segment, cause)) = stack.pop()
         {
             path.truncate(parent_length);
             if !segment.is_empty() {
                 path.extend(["/", &segment]);
             }
-            match finding {
-                Finding::Fault { kind, description } => {
+            match cause {
+                Cause::Direct { kind, description } => {
                     let path = if path == "#" { "#/" } else { excerpt(&path) };
                     reasons.push(Incompatibility {
                         kind,
@@ -90,35 +90,35 @@ impl<'a> Comparison<'a> {
                         description: format!("At {path}, {description}"),
                     });
                 }
-                Finding::Inside(pair) if seen.insert(pair) => {
-                    let findings = self.final_findings(pair)?.into_iter().take(REASONS_MAX).rev();
-                    stack.extend(findings.map(|(segment, finding)| (path.len(), segment, finding)));
+                Cause::Nested(pair) if seen.insert(pair) => {
+                    let causes = self.final_causes(pair)?.into_iter().take(REASONS_MAX).rev();
+                    stack.extend(causes.map(|(segment, cause)| (path.len(), segment, cause)));
                 }
-                Finding::Inside(_) => {}
+                Cause::Nested(_) => {}
             }
         }
         Ok(reasons)
     }
 
-    /// Checks a pair until all its assumptions are settled.
-    fn final_findings(&mut self, pair: Pair<'a>) -> Result<Vec<(String, Finding<'a>)>, Invalid> {
+    /// Checks a pair until all its assumptions are verified or refuted.
+    fn final_causes(&mut self, pair: Pair<'a>) -> Result<Vec<(String, Cause<'a>)>, Invalid> {
         loop {
             let outcome = Check::run(self, pair)?;
             for assumption in outcome.assumptions {
                 self.assume(assumption)?;
             }
             if self.queue.is_empty() {
-                return Ok(outcome.findings);
+                return Ok(outcome.causes);
             }
-            self.settle()?;
+            self.check_queued()?;
         }
     }
 
-    fn settle(&mut self) -> Result<(), Invalid> {
+    fn check_queued(&mut self) -> Result<(), Invalid> {
         while let Some(pair) = self.queue.pop_front() {
             self.queued.remove(&pair);
             let outcome = Check::run(self, pair)?;
-            if outcome.findings.is_empty() {
+            if outcome.causes.is_empty() {
                 for assumption in outcome.assumptions {
                     self.assume(assumption)?.push(pair);
                 }

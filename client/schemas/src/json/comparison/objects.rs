@@ -39,7 +39,11 @@ impl<'a> Check<'_, 'a> {
                 continue;
             };
             if is_required && !required_by_writer.contains(name) && !property.node.has_default {
-                self.fault(&format!("required/{name}"), "REQUIRED_ATTRIBUTE_ADDED", NEWLY_REQUIRED);
+                self.report(
+                    &format!("required/{name}"),
+                    "REQUIRED_ATTRIBUTE_ADDED",
+                    NEWLY_REQUIRED,
+                );
             }
             self.descend(&format!("properties/{name}"), property, written);
         }
@@ -60,24 +64,26 @@ impl<'a> Check<'_, 'a> {
     ) -> Result<(), Invalid> {
         let path = format!("properties/{name}");
         let is_needed = is_required && !property.node.has_default;
-        let clash = "only the {reader} schema lists this property, and the {writer} one allows \
+        let open_model_description = "only the {reader} schema lists this property, and the {writer} one allows \
              other values under its name. Set the compatibilityPolicy to LENIENT, or begin \
              with \"additionalProperties\": false";
         match self.content_for(self.writer, name)? {
             Content::Open if property.node.is_empty() => {}
             Content::Open if is_needed => {
-                self.fault(&path, "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", NEWLY_REQUIRED)
+                self.report(&path, "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", NEWLY_REQUIRED)
             }
             Content::Open if is_required => {
-                self.strict_fault(
+                self.report_if_strict(
                     &path,
                     "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL",
-                    clash,
+                    open_model_description,
                 );
             }
-            Content::Open => {
-                self.strict_fault(&path, "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", clash)
-            }
+            Content::Open => self.report_if_strict(
+                &path,
+                "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+                open_model_description,
+            ),
             content => {
                 if let Content::Partial(others) = content
                     && !self.descend(&path, property, others)
@@ -85,14 +91,14 @@ impl<'a> Check<'_, 'a> {
                     let description = "only the {reader} schema lists this property, and it is \
                          narrower than the {writer} one's unlisted properties. Give \
                          it their schema";
-                    self.strict_fault(
+                    self.report_if_strict(
                         &path,
                         "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
                         description,
                     );
                 }
                 if is_needed {
-                    self.fault(
+                    self.report(
                         &path,
                         "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL",
                         NEWLY_REQUIRED,
@@ -117,7 +123,7 @@ impl<'a> Check<'_, 'a> {
         };
         let description = "only the {writer} schema lists this property, and the {reader} one \
              refuses it. List it in both";
-        self.strict_fault(&path, kind, description);
+        self.report_if_strict(&path, kind, description);
         Ok(())
     }
 
@@ -173,7 +179,7 @@ impl<'a> Check<'_, 'a> {
             };
             let description = "the {reader} schema requires properties beside this one that the \
                  {writer} one does not. Require the same ones";
-            self.fault(&format!("dependencies/{name}"), kind, description);
+            self.report(&format!("dependencies/{name}"), kind, description);
         }
     }
 
@@ -185,7 +191,7 @@ impl<'a> Check<'_, 'a> {
             } else {
                 let description =
                     "only the {reader} schema has this dependency. Use it in both or in neither";
-                self.fault(&path, "DEPENDENCY_SCHEMA_ADDED", description);
+                self.report(&path, "DEPENDENCY_SCHEMA_ADDED", description);
             }
         }
     }

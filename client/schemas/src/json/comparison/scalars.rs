@@ -18,7 +18,7 @@ impl Check<'_, '_> {
             (Some(reader), Some(writer)) if reader != writer => {
                 let description = "the {reader} schema has another pattern than the {writer} one. \
                      Keep the pattern";
-                self.fault("pattern", "PATTERN_CHANGED", description);
+                self.report("pattern", "PATTERN_CHANGED", description);
             }
             _ => {}
         }
@@ -42,7 +42,7 @@ impl Check<'_, '_> {
                     "the {{reader}} schema needs multiples of {reader}, and the {{writer}} \
                      one of {writer}. Keep the factor"
                 );
-                self.fault("multipleOf", kind, description);
+                self.report("multipleOf", kind, description);
             }
             _ => {}
         }
@@ -51,7 +51,7 @@ impl Check<'_, '_> {
         {
             let description = "the {reader} schema allows only integers, and the {writer} one any \
                  number. Keep the type";
-            self.fault("", "TYPE_NARROWED", description);
+            self.report("", "TYPE_NARROWED", description);
         }
     }
 
@@ -69,7 +69,7 @@ impl Check<'_, '_> {
             "the {{reader}} schema lacks the {{writer}} one's value {}. List it in both",
             excerpt(&missing.to_string())
         );
-        self.fault("enum", kind, description);
+        self.report("enum", kind, description);
     }
 
     /// Requires that the constants are equal.
@@ -77,7 +77,7 @@ impl Check<'_, '_> {
         if self.reader.node.get("const") != self.writer.node.get("const") {
             let description =
                 "the {reader} schema has another constant than the {writer} one. Keep the constant";
-            self.fault("const", "ENUM_ARRAY_CHANGED", description);
+            self.report("const", "ENUM_ARRAY_CHANGED", description);
         }
     }
 }

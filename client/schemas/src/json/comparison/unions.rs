@@ -44,18 +44,18 @@ impl<'a> Check<'_, 'a> {
                 "the {{reader}} schema has {reader}, and the {{writer}} one {writer}. \
                  Combine them in the same way"
             );
-            self.fault("", "COMBINED_TYPE_CHANGED", description);
+            self.report("", "COMBINED_TYPE_CHANGED", description);
             return Ok(());
         }
         if readers.len() > writers.len() && reader == Combinator::All {
             let description = "the {reader} schema combines more constraints than the {writer} \
                  one. Keep the same ones";
-            self.fault("", "PRODUCT_TYPE_EXTENDED", description);
+            self.report("", "PRODUCT_TYPE_EXTENDED", description);
         }
         if readers.len() < writers.len() && writer != Combinator::All {
             let description =
                 "the {reader} schema has fewer alternatives than the {writer} one. Keep them all";
-            self.fault("", "SUM_TYPE_NARROWED", description);
+            self.report("", "SUM_TYPE_NARROWED", description);
         }
         let is_matched = if writers.len() <= readers.len() {
             self.match_all(&writers, &readers, |check, writer, reader| {
@@ -70,36 +70,36 @@ impl<'a> Check<'_, 'a> {
             let description = "a branch of the {writer} schema has no compatible branch of its \
                  own in the {reader} one. Change each branch only in compatible \
                  ways";
-            self.fault("", "COMBINED_TYPE_SUBSCHEMAS_CHANGED", description);
+            self.report("", "COMBINED_TYPE_SUBSCHEMAS_CHANGED", description);
         }
         Ok(())
     }
 
-    /// Returns true if each of `few` can have its own partner among `many`.
+    /// Returns true if each branch in `smaller` can have its own partner in `larger`.
     fn match_all(
         &mut self,
-        few: &[Branch<'a>],
-        many: &[Branch<'a>],
+        smaller: &[Branch<'a>],
+        larger: &[Branch<'a>],
         fits: Fits<Self, Branch<'a>>,
     ) -> Result<bool, Invalid> {
         let mut matching =
-            Matching { partners: vec![None; few.len()], owners: vec![None; many.len()] };
+            Matching { partners: vec![None; smaller.len()], owners: vec![None; larger.len()] };
         // Most branches do not change. Pairing those first keeps a large union linear.
         let identical: HashMap<_, _> =
-            many.iter().enumerate().map(|(index, branch)| (branch.fingerprint, index)).collect();
-        for (index, &branch) in few.iter().enumerate() {
+            larger.iter().enumerate().map(|(index, branch)| (branch.fingerprint, index)).collect();
+        for (index, &branch) in smaller.iter().enumerate() {
             if let Some(&same) = identical.get(&branch.fingerprint)
-                && fits(self, branch, many[same])
+                && fits(self, branch, larger[same])
             {
                 matching.join(index, same);
             }
         }
-        for index in 0..few.len() {
+        for index in 0..smaller.len() {
             let candidates = |left_vertex: usize| {
-                self.comparison.steps.take(many.len())?;
-                self.comparison.bytes_left.take(many.len() * size_of::<Pair<'_>>())?;
-                Ok((0..many.len())
-                    .filter(|&other| fits(self, few[left_vertex], many[other]))
+                self.comparison.steps.take(larger.len())?;
+                self.comparison.bytes_left.take(larger.len() * size_of::<Pair<'_>>())?;
+                Ok((0..larger.len())
+                    .filter(|&other| fits(self, smaller[left_vertex], larger[other]))
                     .collect())
             };
             if matching.partners[index].is_none() && !matching.extend(index, candidates)? {

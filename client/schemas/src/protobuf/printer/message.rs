@@ -59,7 +59,7 @@ impl Printer<'_> {
         let reserved = message.reserved_ranges().map(inclusive).collect();
         self.reserved(reserved, FIELD_NUMBER_MAX, &proto.reserved_name);
         self.option_section(scope, &message.options());
-        self.free_fields(message, &mut nested);
+        self.fields_outside_oneofs(message, &mut nested);
         self.oneofs(message, &mut nested);
         self.text.section(proto.extension_range.len());
         self.ranges(
@@ -75,7 +75,7 @@ impl Printer<'_> {
         }
     }
 
-    fn free_fields(&mut self, message: &MessageDescriptor, nested: &mut Nested) {
+    fn fields_outside_oneofs(&mut self, message: &MessageDescriptor, nested: &mut Nested) {
         // The library lists the fields by number.
         let declared = message
             .descriptor_proto()

@@ -41,7 +41,7 @@ impl Apply {
             print_note("there is nothing to change");
             return Ok(());
         }
-        let unchanged = |failure: Failure| failure.so("nothing was changed");
+        let unchanged = |failure: Failure| failure.context("nothing was changed");
         let executor = Executor::validate(&admin, &steps).await.map_err(unchanged)?;
         if !self.allow_lockout {
             caller.check_users(&steps).map_err(unchanged)?;
@@ -77,7 +77,7 @@ impl Apply {
         for (at, step) in steps.iter().enumerate() {
             executor.execute(step).await.map_err(|failure| {
                 let done = step::count(&steps[..at]);
-                failure.so(format!(
+                failure.context(format!(
                     "stopped after {done} of {changes}; applying the file again makes the rest"
                 ))
             })?;

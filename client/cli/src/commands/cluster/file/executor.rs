@@ -64,8 +64,9 @@ impl<'a> Executor<'a> {
             }
             Step::SetPassword { user, password, .. } => {
                 let read = read_password(password.as_ref());
-                let read =
-                    read.map_err(|why| why.so(format!("cannot set the password of user {user:?}")));
+                let read = read.map_err(|why| {
+                    why.context(format!("cannot set the password of user {user:?}"))
+                });
                 self.passwords.insert(user.clone(), read?);
             }
             Step::DeleteTopics(topics) => delete::check_unprotected(admin, topics).await?,

@@ -31,7 +31,7 @@ pub(super) fn read(path: &Path) -> Result<State, Failure> {
         Ok(document) => state(&Node::root(&document)),
         Err(why) => Err(Failure::usage(why)),
     };
-    parsed.map_err(|failure| failure.so(format!("{} is invalid", path.display())))
+    parsed.map_err(|failure| failure.context(format!("{} is invalid", path.display())))
 }
 
 fn read_text(path: &Path) -> Result<String, Failure> {

@@ -84,7 +84,7 @@ struct Row {
 
 /// Returns a table with a row for each change.
 pub(super) fn listing(steps: &[Step]) -> Listing {
-    let mut listing = Listing::new(COLUMNS).whole();
+    let mut listing = Listing::new(COLUMNS).unabridged();
     for Row { name, kind, action, key, before, after } in steps.iter().flat_map(Step::rows) {
         let [before, after] = [before, after]
             .map(|value| Cell::setting(key.as_deref().unwrap_or_default(), value.as_deref()));

@@ -25,7 +25,7 @@ const PAGE_OBJECTS: f64 = 1_000.0;
 /// The reads that cost as much as one request that writes or lists, at all three clouds.
 const READS_PER_WRITE: f64 = 12.5;
 
-/// The remark below a plan with prices.
+/// The note below a plan with prices.
 pub(super) const ASSUMPTIONS: &str = "note: the prices are assumptions, and leave out machines and traffic\n  \
      try: pass your own with --disk-price, --store-price and --request-price";
 
@@ -50,7 +50,7 @@ pub(super) struct StoreArgs {
 }
 
 impl Plan {
-    /// Computes the figures with a store, and the prices of both ways.
+    /// Computes the figures with a store, and the prices with and without it.
     pub(super) fn with_store(
         &self,
         calculation: &mut Calculation,
@@ -58,13 +58,16 @@ impl Plan {
         brokers: u16,
     ) -> Result<(), Failure> {
         let StoreArgs { disk_price, store_price, request_price, .. } = self.store;
-        let tail = self.store.local_retention.as_ref().map(|tail| tail.0);
-        if tail.is_some_and(|tail| tail > self.retention.0) {
+        let local_retention =
+            self.store.local_retention.as_ref().map(|local_retention| local_retention.0);
+        if local_retention.is_some_and(|local_retention| local_retention > self.retention.0) {
             return Err(Failure::usage("the local retention is longer than the retention")
                 .advise("lower --local-retention, or leave it out"));
         }
         let (whole_disk, _) = totals.disk_for(totals.stored);
-        let disk = tail.map_or(whole_disk, |tail| self.tail_disk(calculation, totals, tail));
+        let disk = local_retention.map_or(whole_disk, |local_retention| {
+            self.local_disk(calculation, totals, local_retention)
+        });
         let write = totals.write;
         let seconds = self.retention.0.as_secs_f64();
         let remote = calculation.step(
@@ -72,8 +75,8 @@ impl Plan {
             Unit::Bytes.of(write.value * (seconds + KEPT_SECONDS)),
             format!("{write} × ({seconds} s + {KEPT_SECONDS} s that backups keep)"),
         );
-        let requests = requests(calculation, totals, brokers, tail);
-        let checks = self.checks(calculation, totals, tail);
+        let requests = requests(calculation, totals, brokers, local_retention);
+        let checks = self.checks(calculation, totals, local_retention);
         let price_of = |disk: Amount| disk.value * f64::from(brokers) / TB * disk_price;
         let each = format!("{} × ${disk_price}/TB", counted(brokers.into(), "broker"));
         calculation.step(
@@ -91,19 +94,20 @@ impl Plan {
 
     /// Computes the monthly cost of checking the store, as a number of requests that write or list.
     /// Each hourly garbage collection lists all remote segments. The scrub reads each of them once
-    /// a month, and a leader reads it before its records leave the disks.
+    /// a month, and a leader reads it before its records are offloaded.
     fn checks(
         &self,
         calculation: &mut Calculation,
         totals: &Totals,
-        tail: Option<Duration>,
+        local_retention: Option<Duration>,
     ) -> Amount {
-        let new_remote_segments = remote_segments_per_month(totals, tail);
+        let new_remote_segments = remote_segments_per_month(totals, local_retention);
         let remote_segments =
             new_remote_segments * (self.retention.0.as_secs_f64() + KEPT_SECONDS) / MONTH_SECONDS;
         let pages =
             Unit::Count.of((remote_segments / PAGE_OBJECTS).ceil() * MONTH_SECONDS / HOUR_SECONDS);
-        let reads = Unit::Count.of(remote_segments + tail.map_or(0.0, |_| new_remote_segments));
+        let reads =
+            Unit::Count.of(remote_segments + local_retention.map_or(0.0, |_| new_remote_segments));
         calculation.step(
             "store_checks",
             Unit::Count.of(pages.value + reads.value / READS_PER_WRITE),
@@ -111,10 +115,15 @@ impl Plan {
         )
     }
 
-    /// Computes the disk of a broker that keeps only a tail. Its segments roll at a quarter of the
-    /// tail.
-    fn tail_disk(&self, calculation: &mut Calculation, totals: &Totals, tail: Duration) -> Amount {
-        let seconds = tail.as_secs_f64();
+    /// Computes the disk of a broker that keeps records only for the local retention. Its segments
+    /// roll after a quarter of that time.
+    fn local_disk(
+        &self,
+        calculation: &mut Calculation,
+        totals: &Totals,
+        local_retention: Duration,
+    ) -> Amount {
+        let seconds = local_retention.as_secs_f64();
         let segment_bytes = totals.write.value / totals.partitions.value * seconds / 4.0;
         let (stored, arithmetic) =
             self.stored(totals.write, totals.partitions, seconds, segment_bytes.min(SEGMENT_BYTES));
@@ -130,10 +139,10 @@ fn requests(
     calculation: &mut Calculation,
     totals: &Totals,
     brokers: u16,
-    tail: Option<Duration>,
+    local_retention: Option<Duration>,
 ) -> Amount {
     let write = totals.write;
-    let remote_segments = Unit::Count.of(remote_segments_per_month(totals, tail));
+    let remote_segments = Unit::Count.of(remote_segments_per_month(totals, local_retention));
     // For each backup, every broker uploads its newest records and lists the backups, and one
     // writes the backup.
     let per_backup = 2.0 * f64::from(brokers) + 1.0;
@@ -146,11 +155,12 @@ fn requests(
     )
 }
 
-fn remote_segments_per_month(totals: &Totals, tail: Option<Duration>) -> f64 {
+fn remote_segments_per_month(totals: &Totals, local_retention: Option<Duration>) -> f64 {
     let rate = totals.write.value / totals.partitions.value;
     // A remote segment is due when it is full, at 1 MiB after an hour, after a day, or when the
     // local retention waits for it.
     let due = (REMOTE_SEGMENT_BYTES / rate).min((MIB / rate).clamp(HOUR_SECONDS, DAY_SECONDS));
-    let due = tail.map_or(due, |tail| due.min(tail.as_secs_f64().max(30.0)));
+    let due = local_retention
+        .map_or(due, |local_retention| due.min(local_retention.as_secs_f64().max(30.0)));
     totals.partitions.value * MONTH_SECONDS / due
 }

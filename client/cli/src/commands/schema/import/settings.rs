@@ -10,11 +10,11 @@ use super::target::Target;
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::failure::Failure;
 
-/// The values on which both registries have agreed in this run. They distinguish a change of the
+/// The values that were last equal in both registries in this run. They distinguish a change of the
 /// source from one of the target.
 #[derive(Debug, Default)]
 pub(super) struct Settings {
-    agreed: BTreeMap<(Setting, Option<String>), Fields>,
+    last_synced: BTreeMap<(Setting, Option<String>), Fields>,
 }
 
 /// The state of both registries in one pass.
@@ -41,8 +41,9 @@ impl Settings {
             let key = (setting, scope);
             let wanted = comparison.wanted.settings.get(&key);
             let present = comparison.present.settings.get(&key);
-            if !holds(present, wanted) {
-                let refusal = if present.is_none() || holds(present, self.agreed.get(&key)) {
+            if !has_value(present, wanted) {
+                let refusal = if present.is_none() || has_value(present, self.last_synced.get(&key))
+                {
                     target.set(setting, key.1.as_deref(), wanted).await?
                 } else {
                     Some(format!("it is {}, but {} in the target", json!(wanted), json!(present)))
@@ -54,22 +55,22 @@ impl Settings {
                 reporter.copied(&format!("{what}: {}", shown(setting, wanted)))?;
             }
             match wanted {
-                Some(wanted) => self.agreed.insert(key, wanted.clone()),
-                None => self.agreed.remove(&key),
+                Some(wanted) => self.last_synced.insert(key, wanted.clone()),
+                None => self.last_synced.remove(&key),
             };
         }
         Ok(())
     }
 
-    /// Returns the scopes whose value in the source is not the agreed one.
+    /// Returns the scopes whose value in the source has changed since it was last copied.
     fn changed_scopes(
         &self,
         setting: Setting,
         comparison: Comparison<'_>,
     ) -> BTreeSet<Option<String>> {
         let wanted = &comparison.wanted.settings;
-        let keys = wanted.keys().chain(self.agreed.keys());
-        keys.filter(|key| key.0 == setting && wanted.get(key) != self.agreed.get(key))
+        let keys = wanted.keys().chain(self.last_synced.keys());
+        keys.filter(|key| key.0 == setting && wanted.get(key) != self.last_synced.get(key))
             .map(|(_, scope)| scope.clone())
             .filter(|scope| {
                 scope.as_ref().is_none_or(|subject| !comparison.diverged.contains(subject))
@@ -80,7 +81,7 @@ impl Settings {
 
 /// Returns whether the target has a value. It may add fields of its own, and leave out those that
 /// are `false`.
-fn holds(present: Option<&Fields>, value: Option<&Fields>) -> bool {
+fn has_value(present: Option<&Fields>, value: Option<&Fields>) -> bool {
     let (Some(present), Some(value)) = (present, value) else { return present == value };
     value
         .iter()

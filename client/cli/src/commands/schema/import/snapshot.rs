@@ -6,7 +6,7 @@ use std::fmt;
 use futures::{StreamExt, stream};
 use schemas::RegistryError;
 
-use crate::commands::schema::endpoint::{Endpoint, READS_AT_ONCE, found};
+use crate::commands::schema::endpoint::{Endpoint, READS_AT_ONCE, none_if_not_found};
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::{VersionArg, context_of, referenced};
@@ -42,7 +42,7 @@ impl Snapshot {
         let mut parts = reads.buffer_unordered(READS_AT_ONCE);
         let mut whole = Self::default();
         while let Some(part) = parts.next().await {
-            let part = part.map_err(|error| unread(endpoint, error))?;
+            let part = part.map_err(|error| read_failure(endpoint, error))?;
             whole.versions.extend(part.versions);
             whole.deleted.extend(part.deleted);
             whole.settings.extend(part.settings);
@@ -85,11 +85,13 @@ impl Snapshot {
         subject: &str,
     ) -> Result<(), RegistryError> {
         // In the other order, a version that is registered in between would seem deleted.
-        let Some(all) = found(endpoint.versions(subject, true).await)? else { return Ok(()) };
-        let live = found(endpoint.versions(subject, false).await)?.unwrap_or_default();
+        let Some(all) = none_if_not_found(endpoint.versions(subject, true).await)? else {
+            return Ok(());
+        };
+        let live = none_if_not_found(endpoint.versions(subject, false).await)?.unwrap_or_default();
         for version in all {
             let stored = Stored::read(endpoint, subject, VersionArg::Number(version)).await;
-            let Some(stored) = found(stored)? else { continue };
+            let Some(stored) = none_if_not_found(stored)? else { continue };
             let key = VersionKey { subject: subject.to_owned(), version };
             if !live.contains(&version) {
                 self.deleted.insert(key.clone());
@@ -101,7 +103,7 @@ impl Snapshot {
 }
 
 impl VersionKey {
-    /// Returns the versions to which the schema at this place refers.
+    /// Returns the versions to which the schema of this version refers.
     pub(super) fn references(&self, stored: &Stored) -> impl Iterator<Item = Self> {
         let references = stored.references().iter();
         references
@@ -117,12 +119,13 @@ impl fmt::Display for VersionKey {
 
 /// Lists the contexts of a registry, and its subjects, including the soft-deleted ones.
 pub(super) async fn scopes(endpoint: &Endpoint) -> Result<BTreeSet<String>, Failure> {
-    let unread = |error| unread(endpoint, error);
-    let mut scopes = endpoint.subjects(None, true).await.map_err(unread)?;
-    let contexts = found(endpoint.get::<Vec<String>>("/contexts").await).map_err(unread)?;
+    let read_failure = |error| read_failure(endpoint, error);
+    let mut scopes = endpoint.subjects(None, true).await.map_err(read_failure)?;
+    let contexts =
+        none_if_not_found(endpoint.get::<Vec<String>>("/contexts").await).map_err(read_failure)?;
     for context in contexts.into_iter().flatten().filter(|context| context != ".") {
         let prefix = format!(":{context}:");
-        scopes.extend(endpoint.subjects(Some(&prefix), true).await.map_err(unread)?);
+        scopes.extend(endpoint.subjects(Some(&prefix), true).await.map_err(read_failure)?);
         scopes.insert(prefix);
     }
     Ok(scopes)
@@ -140,6 +143,6 @@ fn is_initial(setting: Setting, fields: &Fields) -> bool {
     fields.iter().all(|(key, value)| *value == false || initial.get(key) == Some(value))
 }
 
-fn unread(endpoint: &Endpoint, error: RegistryError) -> Failure {
-    Failure::from(error).so(format!("cannot read the schemas of the {}", endpoint.name))
+fn read_failure(endpoint: &Endpoint, error: RegistryError) -> Failure {
+    Failure::from(error).context(format!("cannot read the schemas of the {}", endpoint.name))
 }

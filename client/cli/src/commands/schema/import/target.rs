@@ -6,7 +6,7 @@ use schemas::RegistryError;
 use serde_json::json;
 
 use super::snapshot::{Snapshot, VersionKey, is_subject};
-use crate::commands::schema::endpoint::{Endpoint, found};
+use crate::commands::schema::endpoint::{Endpoint, none_if_not_found};
 use crate::commands::schema::setting::{Fields, Setting};
 use crate::commands::schema::stored::Stored;
 use crate::commands::schema::subject::{subject_path, version_path};
@@ -28,12 +28,12 @@ pub(super) struct Target {
     /// The modes of the subjects at the beginning of the pass.
     modes: BTreeMap<String, Fields>,
     /// The subjects that may be in the mode IMPORT because of an import, with their earlier modes.
-    opened: BTreeMap<String, Option<Fields>>,
+    in_import_mode: BTreeMap<String, Option<Fields>>,
 }
 
 impl Target {
     pub(super) fn new(endpoint: Endpoint, is_dry_run: bool) -> Self {
-        Self { endpoint, is_dry_run, modes: BTreeMap::new(), opened: BTreeMap::new() }
+        Self { endpoint, is_dry_run, modes: BTreeMap::new(), in_import_mode: BTreeMap::new() }
     }
 
     pub(super) fn endpoint(&self) -> &Endpoint {
@@ -52,7 +52,7 @@ impl Target {
             if !is_left_over {
                 self.modes.insert(scope.clone(), fields.clone());
             } else if !self.is_dry_run {
-                self.opened.entry(scope.clone()).or_default();
+                self.in_import_mode.entry(scope.clone()).or_default();
             }
             !is_left_over
         });
@@ -60,13 +60,15 @@ impl Target {
 
     /// Gives each subject its earlier mode again.
     pub(super) async fn restore_modes(&mut self) -> Result<(), Failure> {
-        while let Some((subject, mode)) = self.opened.first_key_value() {
+        while let Some((subject, mode)) = self.in_import_mode.first_key_value() {
             self.write(Setting::Mode, Some(subject), mode.as_ref()).await.map_err(|error| {
                 Failure::from(error)
-                    .so(format!("subjects such as \"{subject}\" may be left in the mode IMPORT"))
+                    .context(format!(
+                        "subjects such as \"{subject}\" may be left in the mode IMPORT"
+                    ))
                     .advise("run the import again, which ends that mode")
             })?;
-            self.opened.pop_first();
+            self.in_import_mode.pop_first();
         }
         Ok(())
     }
@@ -80,14 +82,14 @@ impl Target {
         if self.is_dry_run {
             return Ok(None);
         }
-        self.open(&key.subject).await?;
+        self.enter_import_mode(&key.subject).await?;
         let target = format!("{}/versions", subject_path(&key.subject));
         if let Err(error) = self.endpoint.call("POST", &target, Some(&json!(stored))).await {
             return refusal(error);
         }
         // A registry that already has the schema may answer with its own id and version.
         let path = version_path(&key.subject, key.version);
-        let copy: Option<Stored> = found(self.endpoint.get(&path).await)?;
+        let copy: Option<Stored> = none_if_not_found(self.endpoint.get(&path).await)?;
         let is_kept = copy.is_some_and(|copy| copy.id == stored.id);
         Ok((!is_kept).then(|| "the target has the schema with another id or version".into()))
     }
@@ -97,9 +99,10 @@ impl Target {
         if self.is_dry_run {
             return Ok(None);
         }
-        self.open(&key.subject).await?;
+        self.enter_import_mode(&key.subject).await?;
         let path = version_path(&key.subject, key.version);
-        found(self.endpoint.call("DELETE", &path, None).await).map_or_else(refusal, |_| Ok(None))
+        none_if_not_found(self.endpoint.call("DELETE", &path, None).await)
+            .map_or_else(refusal, |_| Ok(None))
     }
 
     /// Sets a setting, or removes it.
@@ -114,25 +117,25 @@ impl Target {
         }
         // The config of a read-only subject cannot change.
         if let Some(subject) = scope.filter(|scope| is_subject(scope) && setting != Setting::Mode) {
-            self.open(subject).await?;
+            self.enter_import_mode(subject).await?;
         }
         self.write(setting, scope, fields).await.map_or_else(refusal, |()| Ok(None))
     }
 
     /// Puts a subject into the mode IMPORT.
-    async fn open(&mut self, subject: &str) -> Result<(), Failure> {
-        if self.opened.contains_key(subject) {
+    async fn enter_import_mode(&mut self, subject: &str) -> Result<(), Failure> {
+        if self.in_import_mode.contains_key(subject) {
             return Ok(());
         }
         // Record it first: the request may take effect even if its response never arrives.
-        self.opened.insert(subject.to_owned(), self.modes.get(subject).cloned());
+        self.in_import_mode.insert(subject.to_owned(), self.modes.get(subject).cloned());
         let mode = Setting::Mode.fields(IMPORT);
-        let opened = self.write(Setting::Mode, Some(subject), Some(&mode)).await;
-        if let Err(RegistryError::Refused { status: 400..500, .. }) = opened {
-            self.opened.remove(subject);
+        let written = self.write(Setting::Mode, Some(subject), Some(&mode)).await;
+        if let Err(RegistryError::Refused { status: 400..500, .. }) = written {
+            self.in_import_mode.remove(subject);
         }
         let what = format!("cannot put \"{subject}\" into the mode IMPORT");
-        opened.map_err(|error| Failure::from(error).so(what))
+        written.map_err(|error| Failure::from(error).context(what))
     }
 
     async fn write(

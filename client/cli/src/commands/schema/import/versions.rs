@@ -113,8 +113,9 @@ impl<'a, 'out> Versions<'a, 'out> {
     }
 
     async fn delete(&mut self, key: &VersionKey) -> Result<(), Failure> {
-        let is_due = self.wanted.deleted.contains(key) && !self.present.deleted.contains(key);
-        if !is_due || self.missing.contains(key) || self.diverged.contains(&key.subject) {
+        let needs_deletion =
+            self.wanted.deleted.contains(key) && !self.present.deleted.contains(key);
+        if !needs_deletion || self.missing.contains(key) || self.diverged.contains(&key.subject) {
             return Ok(());
         }
         let what = format!("the soft deletion of {key}");

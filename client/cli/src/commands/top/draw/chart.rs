@@ -57,9 +57,9 @@ fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, index: usize) {
     ]);
     let peak = Line::styled(format!(" peak {} ", show(peak(&figures))), DIM).right_aligned();
     let span = format!(" last {} ", Value::time(app.interval * u32::from(inner.width)));
-    let has_headroom = title.width() + peak.width() + 2 <= usize::from(area.width);
+    let fits_peak = title.width() + peak.width() + 2 <= usize::from(area.width);
     let block = panel().title(title).title_bottom(Line::styled(span, DIM));
-    let block = if has_headroom { block.title(peak) } else { block };
+    let block = if fits_peak { block.title(peak) } else { block };
     let lines = bars(&figures, usize::from(inner.height) * 8, COLORS[index]);
     frame.render_widget(Paragraph::new(lines).block(block), area);
 }

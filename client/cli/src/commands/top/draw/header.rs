@@ -43,11 +43,12 @@ fn counts(app: &App) -> Vec<Span<'static>> {
     let connected =
         clients.all.values().filter(|client| client.is_notable() && client.connections > 0);
     let mut counts = vec![
-        match clients.lost.len() {
+        match clients.unavailable.len() {
             0 => Span::raw(brokers),
-            lost => {
-                Span::styled(format!("{} of {brokers}", clients.brokers - lost), style(Tone::Bad))
-            }
+            unavailable => Span::styled(
+                format!("{} of {brokers}", clients.brokers - unavailable),
+                style(Tone::Bad),
+            ),
         },
         Span::raw(counted(connected.count(), "client")),
     ];
@@ -62,7 +63,7 @@ fn counts(app: &App) -> Vec<Span<'static>> {
 pub(super) fn caveat(app: &App, width: usize) -> Vec<Line<'static>> {
     match app.facts.caveat(app.page.list().kind.source(), app.now) {
         None => Vec::new(),
-        Some((Tone::Quiet, text)) => wrap_within(words(&text, DIM), width + 2, 2),
+        Some((Tone::Dim, text)) => wrap_within(words(&text, DIM), width + 2, 2),
         Some((tone, text)) => marked(&mark(tone), wrap_within(words(&text, style(tone)), width, 2)),
     }
 }
@@ -86,9 +87,9 @@ pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
             problem.map_or(Tone::Good, |finding| tone(finding.severity)),
             health_report.headline().into(),
         ),
-        _ => (Tone::Quiet, format!("Last health report: {}", health_report.headline())),
+        _ => (Tone::Dim, format!("Last health report: {}", health_report.headline())),
     };
-    let emphasis = if tone == Tone::Quiet { DIM } else { style(tone).patch(BOLD) };
+    let emphasis = if tone == Tone::Dim { DIM } else { style(tone).patch(BOLD) };
     let mut lines = marked(&mark(tone), wrap_within(words(&headline, emphasis), width, 2));
     if let Some(problem) = problem
         && app.page.subject == Item::Cluster
@@ -110,7 +111,7 @@ pub(super) fn health_report(app: &App, width: usize) -> Vec<Line<'static>> {
 
 pub(super) fn tone(severity: Severity) -> Tone {
     match severity {
-        Severity::Notice => Tone::Quiet,
+        Severity::Notice => Tone::Dim,
         Severity::Warning => Tone::Warning,
         Severity::Error => Tone::Bad,
     }
@@ -119,7 +120,7 @@ pub(super) fn tone(severity: Severity) -> Tone {
 /// Returns a symbol that shows the tone even without colours.
 pub(super) fn mark(tone: Tone) -> Span<'static> {
     let symbol = match tone {
-        Tone::Quiet => "· ",
+        Tone::Dim => "· ",
         Tone::Good => "✓ ",
         Tone::Warning => "! ",
         Tone::Bad => "✗ ",

@@ -86,7 +86,7 @@ fn panel() -> Block<'static> {
 
 fn style(tone: Tone) -> Style {
     match tone {
-        Tone::Quiet => DIM,
+        Tone::Dim => DIM,
         Tone::Good => Style::new().fg(Color::Green),
         Tone::Warning => BOLD.fg(Color::Yellow),
         Tone::Bad => BOLD.fg(Color::Red),

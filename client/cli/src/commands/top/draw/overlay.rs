@@ -84,7 +84,7 @@ fn findings(app: &App, width: usize) -> Vec<Line<'static>> {
         return vec![Line::styled("There is no health report yet.", DIM)];
     };
     let statement = |tone: Tone, text: &str| {
-        let emphasis = if tone == Tone::Quiet { BOLD } else { style(tone).patch(BOLD) };
+        let emphasis = if tone == Tone::Dim { BOLD } else { style(tone).patch(BOLD) };
         marked(&mark(tone), wrap(words(text, emphasis), width))
     };
     let mut paragraphs = Vec::new();

@@ -44,9 +44,9 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &mut App) {
     }
     let is_current =
         [Source::Clients, list.kind.source()].map(|source| app.facts.is_current(source, app.now));
-    let age = if is_current == [true, true] { Style::new() } else { DIM };
+    let text_style = if is_current == [true, true] { Style::new() } else { DIM };
     frame.render_widget(frame_of(app, area.width), area);
-    frame.render_widget(Paragraph::new(lines).style(age), inner);
+    frame.render_widget(Paragraph::new(lines).style(text_style), inner);
 }
 
 pub(super) fn value_style(value: &Value) -> Style {

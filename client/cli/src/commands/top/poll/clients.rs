@@ -18,7 +18,7 @@ pub(crate) struct Clients {
     /// The number of registered brokers.
     pub(crate) brokers: usize,
     /// The brokers that are fenced, or have not answered.
-    pub(crate) lost: Vec<NodeId>,
+    pub(crate) unavailable: Vec<NodeId>,
 }
 
 /// The identity of a client: its id, principal, address and software.
@@ -31,21 +31,21 @@ impl Clients {
         let view = admin.cluster().refresh(TopicSelection::Brokers).await?;
         let registered = admin.describe_cluster().await?.brokers;
         let ask = async |id: NodeId| (id, admin.ask(id, &ListClients {}, "list the clients").await);
-        let mut lost = Vec::from_iter(registered.iter().map(|broker| broker.id));
+        let mut unavailable = Vec::from_iter(registered.iter().map(|broker| broker.id));
         let mut reports = Vec::new();
         let mut failure = None;
         for (id, response) in join_all(view.brokers.keys().copied().map(ask)).await {
             match response {
                 Ok(clients) => {
                     reports.extend(clients);
-                    lost.retain(|other| *other != id);
+                    unavailable.retain(|other| *other != id);
                 }
                 Err(error) => failure = Some(error),
             }
         }
         match failure {
-            Some(error) if lost.len() == registered.len() => Err(error),
-            _ => Ok(Self { brokers: registered.len(), lost, ..Self::merged(reports) }),
+            Some(error) if unavailable.len() == registered.len() => Err(error),
+            _ => Ok(Self { brokers: registered.len(), unavailable, ..Self::merged(reports) }),
         }
     }
 

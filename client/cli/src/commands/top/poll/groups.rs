@@ -1,5 +1,5 @@
 //! The groups of a cluster. One request to each broker returns the lag of all groups. Their
-//! positions and members take several requests for each group, so each poll counts only some
+//! positions and members take several requests for each group, so each poll measures only some
 //! groups, and those on the screen come first.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,16 +14,16 @@ use protocol::ids::{TopicName, TopicPartition};
 use super::Interest;
 use crate::commands::group::{Progress, total_lag};
 
-/// The number of groups whose lag is counted in one poll.
-const COUNTED_MAX: usize = 32;
-/// The cost of the requests that count the lag of one group, in items.
-const COUNT_COST: usize = 100;
+/// The number of groups whose lag is measured in one poll.
+const MEASURED_MAX: usize = 32;
+/// The cost of the requests that measure the lag of one group, in items.
+const MEASUREMENT_COST: usize = 100;
 
 /// The groups that the user may describe.
 #[derive(Debug, Default)]
 pub(crate) struct Groups {
     pub(crate) all: BTreeMap<String, Group>,
-    /// The positions of the groups that this poll has counted.
+    /// The positions of the groups that this poll has measured.
     pub(crate) positions: BTreeMap<String, Vec<Position>>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct Groups {
 pub(crate) struct Group {
     pub(crate) state: Option<String>,
     pub(crate) backlogs: Vec<Backlog>,
-    count: Option<Arc<Count>>,
+    measurement: Option<Arc<Measurement>>,
 }
 
 /// The position of a group in a partition.
@@ -46,9 +46,9 @@ pub(crate) struct Position {
     pub(crate) member: Option<String>,
 }
 
-/// The last count of a group.
+/// The last measurement of a group.
 #[derive(Debug, Default)]
-struct Count {
+struct Measurement {
     poll_number: u64,
     lag: Option<i64>,
     lags: BTreeMap<TopicName, Option<i64>>,
@@ -59,7 +59,7 @@ struct Count {
 impl Groups {
     pub(super) fn cost(&self) -> usize {
         let listed = self.all.values().map(|group| group.backlogs.len().max(1));
-        listed.chain(self.positions.values().map(|all| COUNT_COST + all.len())).sum()
+        listed.chain(self.positions.values().map(|all| MEASUREMENT_COST + all.len())).sum()
     }
 }
 
@@ -67,8 +67,8 @@ impl Group {
     /// Returns the lag in records, in one topic or in all.
     pub(crate) fn lag(&self, topic: Option<&str>) -> Option<i64> {
         self.backlog(topic).map(|backlog| backlog.lag).or_else(|| {
-            let count = self.count.as_ref()?;
-            topic.map_or(count.lag, |topic| *count.lags.get(topic)?)
+            let measurement = self.measurement.as_ref()?;
+            topic.map_or(measurement.lag, |topic| *measurement.lags.get(topic)?)
         })
     }
 
@@ -80,8 +80,11 @@ impl Group {
     }
 
     pub(crate) fn topics(&self) -> BTreeSet<&str> {
-        let counted = self.count.iter().flat_map(|count| count.lags.keys().map(TopicName::as_str));
-        counted.chain(self.backlogs.iter().map(|backlog| backlog.topic.as_str())).collect()
+        let measured = self
+            .measurement
+            .iter()
+            .flat_map(|measurement| measurement.lags.keys().map(TopicName::as_str));
+        measured.chain(self.backlogs.iter().map(|backlog| backlog.topic.as_str())).collect()
     }
 
     pub(crate) fn member_count(&self) -> Option<i64> {
@@ -95,15 +98,15 @@ impl Group {
     }
 
     fn members(&self) -> Option<&[(String, String)]> {
-        self.count.as_ref()?.members.as_deref()
+        self.measurement.as_ref()?.members.as_deref()
     }
 }
 
-/// Remembers the last count of each group.
+/// Remembers the last measurement of each group.
 #[derive(Debug, Default)]
 pub(super) struct Sampler {
     poll_number: u64,
-    counts: BTreeMap<String, Arc<Count>>,
+    measurements: BTreeMap<String, Arc<Measurement>>,
 }
 
 impl Sampler {
@@ -114,34 +117,36 @@ impl Sampler {
     ) -> Result<Groups, Error> {
         let mut groups = Groups { all: listed(admin).await?, ..Groups::default() };
         self.poll_number += 1;
-        self.counts.retain(|name, _| groups.all.contains_key(name));
-        let names = self.next_to_count(&groups, interest);
-        let counted = join_all(names.iter().map(|name| Box::pin(count(admin, name)))).await;
-        for (name, counted) in names.into_iter().zip(counted) {
-            let (count, positions) = counted.unwrap_or_default();
-            self.counts
-                .insert(name.clone(), Arc::new(Count { poll_number: self.poll_number, ..count }));
+        self.measurements.retain(|name, _| groups.all.contains_key(name));
+        let names = self.next_to_measure(&groups, interest);
+        let measured = join_all(names.iter().map(|name| Box::pin(measure(admin, name)))).await;
+        for (name, measured) in names.into_iter().zip(measured) {
+            let (measurement, positions) = measured.unwrap_or_default();
+            self.measurements.insert(
+                name.clone(),
+                Arc::new(Measurement { poll_number: self.poll_number, ..measurement }),
+            );
             groups.positions.insert(name, positions);
         }
         for (name, group) in &mut groups.all {
-            group.count = self.counts.get(name).cloned();
+            group.measurement = self.measurements.get(name).cloned();
         }
         Ok(groups)
     }
 
-    /// Returns the groups to count: the open one, those on the screen, those that are behind, and
-    /// the rest. Among equals, the one with the oldest count comes first.
-    fn next_to_count(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
+    /// Returns the groups to measure: the open one, those on the screen, those that are behind, and
+    /// the rest. Among equals, the one with the oldest measurement comes first.
+    fn next_to_measure(&self, groups: &Groups, interest: &Interest) -> Vec<String> {
         let mut all = Vec::from_iter(&groups.all);
         all.sort_by_cached_key(|&(name, group)| {
             (
                 interest.open_group.as_ref() != Some(name),
                 !interest.groups.contains(name),
                 group.backlogs.iter().all(|backlog| backlog.age_ms.is_none()),
-                self.counts.get(name).map(|count| count.poll_number),
+                self.measurements.get(name).map(|measurement| measurement.poll_number),
             )
         });
-        all.into_iter().take(COUNTED_MAX).map(|(name, _)| name.clone()).collect()
+        all.into_iter().take(MEASURED_MAX).map(|(name, _)| name.clone()).collect()
     }
 }
 
@@ -162,14 +167,14 @@ async fn listed(admin: &Admin) -> Result<BTreeMap<String, Group>, Error> {
     Ok(groups)
 }
 
-async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Error> {
+async fn measure(admin: &Admin, name: &str) -> Result<(Measurement, Vec<Position>), Error> {
     let group = admin.describe_any_group(name).await?;
     let progress = Progress::of(admin, &group).await?;
     let topics = progress.chunk_by(|one, other| one.partition.topic == other.partition.topic);
     let members = group.members.iter();
     let members = members
         .map(|member| (member.client_id.clone(), member.host.trim_start_matches('/').into()));
-    let count = Count {
+    let measurement = Measurement {
         poll_number: 0,
         lag: total_lag(&progress),
         lags: topics.map(|all| (all[0].partition.topic.clone(), total_lag(all))).collect(),
@@ -182,7 +187,7 @@ async fn count(admin: &Admin, name: &str) -> Result<(Count, Vec<Position>), Erro
         lag: line.lag(),
         member: line.member.map(|member| member.client_id.clone()),
     });
-    Ok((count, positions.collect()))
+    Ok((measurement, positions.collect()))
 }
 
 #[cfg(test)]
@@ -196,10 +201,10 @@ mod tests {
         let backlogs = vec![Backlog { age_ms: Some(1), ..Backlog::default() }];
         groups.all.insert("behind".into(), Group { backlogs, ..Group::default() });
         let mut sampler = Sampler::default();
-        sampler.counts.insert("0".into(), Arc::default());
+        sampler.measurements.insert("0".into(), Arc::default());
         let interest = Interest { groups: vec!["77".into()], ..Interest::default() };
-        let selected = sampler.next_to_count(&groups, &interest);
-        assert_eq!(selected.len(), COUNTED_MAX);
+        let selected = sampler.next_to_measure(&groups, &interest);
+        assert_eq!(selected.len(), MEASURED_MAX);
         assert_eq!(selected[..3], ["77", "behind", "1"]);
     }
 }

@@ -32,7 +32,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 const HIDDEN_COST_MAX: usize = 2_000;
 /// The shortest pause between two health reports.
 const HEALTH_PAUSE_MIN: Duration = Duration::from_secs(5);
-/// The part of `--timeout` after which a broker counts as lost: 5 seconds by default.
+/// The part of `--timeout` after which a broker counts as unavailable: 5 seconds by default.
 const TIMEOUT_DIVISOR: u32 = 6;
 
 /// The loops that ask the brokers.

@@ -78,8 +78,8 @@ impl Sampler {
         Ok(self.last.clone())
     }
 
-    /// Returns the replicas of the brokers that answer. A denial is final, because each one is a
-    /// line in the audit log.
+    /// Returns the replicas of the brokers that answer. A denied request is not repeated, because
+    /// each denial adds a line to the audit log.
     async fn replicas(
         &mut self,
         admin: &Admin,
@@ -94,8 +94,8 @@ impl Sampler {
             self.last.is_denied |=
                 response.as_ref().is_err_and(|error| error.kind() == Kind::Denied);
             let dirs = response.into_iter().flatten().filter_map(|(_, dir)| dir.ok());
-            let here = dirs.flat_map(|dir| dir.partitions).filter(|replica| !replica.is_future);
-            replicas.extend(here.map(|replica| (id, replica)));
+            let current = dirs.flat_map(|dir| dir.partitions).filter(|replica| !replica.is_future);
+            replicas.extend(current.map(|replica| (id, replica)));
         }
         replicas
     }

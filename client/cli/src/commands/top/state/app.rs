@@ -31,7 +31,7 @@ pub(crate) struct App {
     pub(crate) has_quit: bool,
     pub(crate) shows_internal: bool,
     started_at: Instant,
-    /// The time of the last update. It stands still during a pause.
+    /// The time of the last update. It does not advance during a pause.
     pub(crate) now: Instant,
 }
 

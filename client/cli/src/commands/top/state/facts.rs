@@ -72,8 +72,8 @@ impl Facts {
         if let Some(outage) = self.outage(Source::Clients, now) {
             return Some((Tone::Bad, format!("The cluster does not answer. {outage}")));
         }
-        let lost = Vec::from_iter(self.clients.lost.iter().map(ToString::to_string));
-        let warning = match lost.as_slice() {
+        let unavailable = Vec::from_iter(self.clients.unavailable.iter().map(ToString::to_string));
+        let warning = match unavailable.as_slice() {
             [] => self.outage(source, now),
             [id] => Some(format!("Broker {id} does not answer, so its figures are missing.")),
             ids => Some(format!(
@@ -83,7 +83,7 @@ impl Facts {
         };
         let denial =
             "Without Describe on the cluster, you see only your own traffic, and no sizes.";
-        let denial = self.partitions.is_denied.then(|| (Tone::Quiet, denial.to_owned()));
+        let denial = self.partitions.is_denied.then(|| (Tone::Dim, denial.to_owned()));
         warning.map(|text| (Tone::Warning, text)).or(denial)
     }
 

@@ -165,7 +165,7 @@ fn client_state(activity: &ClientActivity) -> Value {
     } else if recent.is_some() && activity.connections > 0 {
         Value::State(Tone::Warning, "retrying")
     } else {
-        Value::State(Tone::Quiet, if activity.connections > 0 { "idle" } else { "gone" })
+        Value::State(Tone::Dim, if activity.connections > 0 { "idle" } else { "gone" })
     }
 }
 
@@ -206,7 +206,7 @@ fn group(name: &str, group: &Group, topic: Option<&str>) -> Row {
 
 fn trend(trend: LagTrend) -> Value {
     let tone = match trend {
-        LagTrend::Abandoned => Tone::Quiet,
+        LagTrend::Abandoned => Tone::Dim,
         LagTrend::CaughtUp | LagTrend::Reading => Tone::Good,
         LagTrend::Stuck => Tone::Bad,
         _ => Tone::Warning,

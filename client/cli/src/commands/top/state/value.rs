@@ -26,7 +26,7 @@ pub(crate) enum Value {
 /// The meaning of a state or a message, from the most harmless to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tone {
-    Quiet,
+    Dim,
     Good,
     Warning,
     Bad,

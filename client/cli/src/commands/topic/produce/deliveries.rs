@@ -110,7 +110,7 @@ impl Deliveries {
     pub(in crate::commands::topic) fn with_unknown_outcome(&self, failure: Failure) -> Failure {
         let id = self.transactional_id.as_ref().filter(|_| self.may_be_committed);
         let Some(id) = id else { return failure };
-        failure.so("it is unknown whether the transaction was committed").advise(format!(
+        failure.context("it is unknown whether the transaction was committed").advise(format!(
             "check with `{}`; write the records again only if it was not",
             command_line("sapwood txn describe", id, "")
         ))

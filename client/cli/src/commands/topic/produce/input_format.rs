@@ -55,8 +55,8 @@ impl InputFormat {
         if end.is_empty() {
             end.push(b'\n');
         }
-        let together = fields.iter().any(|(_, between)| between.is_empty());
-        if together {
+        let lacks_separator = fields.iter().any(|(_, between)| between.is_empty());
+        if lacks_separator {
             Err(Failure::usage(format!("{text:?} has fields without a separator")))
         } else {
             Ok(Self { before, fields })
@@ -153,9 +153,9 @@ mod tests {
 
     use super::*;
 
-    fn record(shape: &str, text: &'static str) -> Result<Record, Failure> {
+    fn record(pattern: &str, text: &'static str) -> Result<Record, Failure> {
         let template = Record::tombstone(TopicName::new("t").expect("a valid name"));
-        InputFormat::parse(shape)?.record(&template, &Bytes::from_static(text.as_bytes()))
+        InputFormat::parse(pattern)?.record(&template, &Bytes::from_static(text.as_bytes()))
     }
 
     #[test]
@@ -182,17 +182,17 @@ mod tests {
 
     #[test]
     fn records_that_do_not_match_the_format_are_rejected() {
-        for (shape, text) in [
+        for (pattern, text) in [
             ("%k:%v", "novalue"),
             ("%p %v", "x v"),
             ("%v{hex}", "6"),
             ("<%v", "v"),
             ("%v{json}", "{"),
         ] {
-            assert!(record(shape, text).is_err(), "{shape} {text}");
+            assert!(record(pattern, text).is_err(), "{pattern} {text}");
         }
-        for shape in ["", "x", "%k%v", "%q", "%v{no}"] {
-            assert!(InputFormat::parse(shape).is_err(), "{shape}");
+        for pattern in ["", "x", "%k%v", "%q", "%v{no}"] {
+            assert!(InputFormat::parse(pattern).is_err(), "{pattern}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use client::admin::{GroupDescription, GroupMember};
 
-use crate::kafka_scripts::consumer_groups::Call;
+use crate::kafka_scripts::consumer_groups::Invocation;
 use crate::kafka_scripts::consumer_groups::describe::or_missing;
 use crate::kafka_scripts::consumer_groups::options::{MEMBERS, STATE};
 use crate::kafka_scripts::table::Width::{self, AtLeast, Fixed};
@@ -36,20 +36,20 @@ const STATE_COLUMNS: &[(&str, Width)] = &[
 const VERBOSE_ONLY: &[&str] = &["LEADER-EPOCH", "MEMBER-EPOCH", "GROUP-EPOCH", "ASSIGNMENT-EPOCH"];
 
 /// Prints the requested information about each group, sorted by name.
-pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
-    let names = call.groups(output).await?;
+pub(super) async fn print(invocation: &Invocation<'_>, output: &mut Output) -> Result<(), Stop> {
+    let names = invocation.groups(output).await?;
     let mut groups =
-        call.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
+        invocation.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
     groups.sort_by(|a, b| a.group.cmp(&b.group));
-    let is_about_offsets = call.parsed.count(&[MEMBERS, STATE]) == 0;
+    let is_about_offsets = invocation.parsed.count(&[MEMBERS, STATE]) == 0;
     for mut group in groups {
         group.members.sort_by(|a, b| a.member_id.cmp(&b.member_id));
         let (layout, rows) = if is_about_offsets {
-            (OFFSET_COLUMNS, offsets(call, &group.group).await?)
-        } else if call.parsed.has(MEMBERS) {
+            (OFFSET_COLUMNS, offsets(invocation, &group.group).await?)
+        } else if invocation.parsed.has(MEMBERS) {
             (MEMBER_COLUMNS, group.members.iter().map(|one| member(&group.group, one)).collect())
         } else {
-            (STATE_COLUMNS, vec![state(call, &group)])
+            (STATE_COLUMNS, vec![state(invocation, &group)])
         };
         if is_about_offsets && rows.is_empty() {
             output.line(format!("\nShare group '{}' has no offset information.", group.group));
@@ -57,25 +57,29 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
             output.error(format!("\nShare group '{}' has no active members.", group.group));
         }
         if !rows.is_empty() {
-            output.line(format!("\n{}", call.table_lines(layout, VERBOSE_ONLY, rows).join("\n")));
+            output.line(format!(
+                "\n{}",
+                invocation.table_lines(layout, VERBOSE_ONLY, rows).join("\n")
+            ));
         }
     }
     Ok(())
 }
 
-async fn offsets(call: &Call<'_>, group: &str) -> Result<Vec<Vec<String>>, Stop> {
-    let rows = call.client.admin.share_offsets(group).await?.into_iter().map(|(of, offset)| {
-        let topic = of.topic.to_string();
-        let partition = of.partition.to_string();
-        vec![
-            group.into(),
-            topic,
-            partition,
-            or_missing(offset.leader_epoch),
-            or_missing(offset.start),
-            or_missing(offset.lag),
-        ]
-    });
+async fn offsets(invocation: &Invocation<'_>, group: &str) -> Result<Vec<Vec<String>>, Stop> {
+    let rows =
+        invocation.client.admin.share_offsets(group).await?.into_iter().map(|(of, offset)| {
+            let topic = of.topic.to_string();
+            let partition = of.partition.to_string();
+            vec![
+                group.into(),
+                topic,
+                partition,
+                or_missing(offset.leader_epoch),
+                or_missing(offset.start),
+                or_missing(offset.lag),
+            ]
+        });
     Ok(rows.collect())
 }
 
@@ -100,8 +104,8 @@ fn member(group: &str, member: &GroupMember) -> Vec<String> {
     ]
 }
 
-fn state(call: &Call<'_>, group: &GroupDescription) -> Vec<String> {
-    let coordinator = format!("{}  ({})", call.coordinator_address(group), group.coordinator);
+fn state(invocation: &Invocation<'_>, group: &GroupDescription) -> Vec<String> {
+    let coordinator = format!("{}  ({})", invocation.coordinator_address(group), group.coordinator);
     let (epoch, target) = group.epochs.unzip();
     vec![
         group.group.clone(),

@@ -11,7 +11,7 @@ use super::options::{
     ALL_TOPICS, DELETE, DESCRIBE, EXECUTE, EXPORT, GROUP, LIST, RESET_OFFSETS, TOPIC,
 };
 use super::plan::{self, Plan};
-use super::{Call, Family, conclude, connect, print_error};
+use super::{GroupKind, Invocation, connect, print_error, report_result};
 use crate::kafka_scripts::table::Width;
 use crate::kafka_scripts::{
     JavaException, Output, Parsed, Script, Stop, hash_order, partition_hash, start,
@@ -27,25 +27,27 @@ pub(in crate::kafka_scripts) const SCRIPT: Script = Script {
 
 async fn share_groups(args: &[String], output: &mut Output) -> u8 {
     match options::parse(args) {
-        Ok(parsed) => conclude(act(&parsed, output).await, Family::Share, &PARSER, output),
+        Ok(parsed) => {
+            report_result(run_action(&parsed, output).await, GroupKind::Share, &PARSER, output)
+        }
         Err(stop) => stop
             .handle_common(&PARSER, output)
             .unwrap_or_else(|exception| output.uncaught(&exception)),
     }
 }
 
-async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
-    let call = Call { parsed, client: &connect(parsed)?, family: Family::Share };
+async fn run_action(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
+    let invocation = Invocation { parsed, client: &connect(parsed)?, group_kind: GroupKind::Share };
     if parsed.has(LIST) {
-        call.list_in_states(&["Stable", "Dead", "Empty"], output).await
+        invocation.list_in_states(&["Stable", "Dead", "Empty"], output).await
     } else if parsed.has(DESCRIBE) {
-        describe::print(&call, output).await
+        describe::print(&invocation, output).await
     } else if parsed.has(DELETE) {
-        let (empty, failed) = call.deletable(output).await?;
-        call.delete_groups(empty, failed, output).await.map(drop)
+        let (empty, failed) = invocation.deletable(output).await?;
+        invocation.delete_groups(empty, failed, output).await.map(drop)
     } else if parsed.has(RESET_OFFSETS) {
         let group = parsed.value(GROUP)?.unwrap_or_default();
-        let plans = [(group.clone(), reset(&call, &group, output).await?)];
+        let plans = [(group.clone(), reset(&invocation, &group, output).await?)];
         if parsed.has(EXPORT) {
             output.line(plan::csv(&plans, true))
         } else {
@@ -53,13 +55,17 @@ async fn act(parsed: &Parsed, output: &mut Output) -> Result<(), Stop> {
         }
         Ok(())
     } else {
-        delete_offsets(&call, output).await
+        delete_offsets(&invocation, output).await
     }
 }
 
 /// Computes the new start offsets, and sets them with `--execute`.
-async fn reset(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan, Stop> {
-    let refusal = match call.descriptions(&[group.to_owned()], output).await {
+async fn reset(
+    invocation: &Invocation<'_>,
+    group: &str,
+    output: &mut Output,
+) -> Result<Plan, Stop> {
+    let refusal = match invocation.descriptions(&[group.to_owned()], output).await {
         Ok(found) => found
             .iter()
             .any(|description| description.state != "Empty")
@@ -71,21 +77,21 @@ async fn reset(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan
         output.error(refusal);
         return Err(Stop::Exit(1));
     }
-    let partitions = if call.parsed.has(ALL_TOPICS) {
-        call.committed(group).await?.into_keys().collect()
+    let partitions = if invocation.parsed.has(ALL_TOPICS) {
+        invocation.committed(group).await?.into_keys().collect()
     } else {
-        call.named_partitions().await?
+        invocation.named_partitions().await?
     };
-    call.check(&partitions).await?;
-    let plan = call.plan(group, &partitions, output).await?;
-    if call.parsed.has(EXECUTE) && !plan.is_empty() {
-        alter(call, group, &plan).await?;
+    invocation.check(&partitions).await?;
+    let plan = invocation.plan(group, &partitions, output).await?;
+    if invocation.parsed.has(EXECUTE) && !plan.is_empty() {
+        alter(invocation, group, &plan).await?;
     }
     Ok(plan)
 }
 
-async fn alter(call: &Call<'_>, group: &str, plan: &Plan) -> Result<(), JavaException> {
-    let failed: Vec<_> = match call.client.admin.alter_share_offsets(group, plan).await {
+async fn alter(invocation: &Invocation<'_>, group: &str, plan: &Plan) -> Result<(), JavaException> {
+    let failed: Vec<_> = match invocation.client.admin.alter_share_offsets(group, plan).await {
         Ok(each) => {
             each.into_iter().filter_map(|(of, altered)| Some((of, altered.err()?))).collect()
         }
@@ -103,15 +109,15 @@ async fn alter(call: &Call<'_>, group: &str, plan: &Plan) -> Result<(), JavaExce
     Err(JavaException::new(exception.class(), message))
 }
 
-async fn delete_offsets(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
+async fn delete_offsets(invocation: &Invocation<'_>, output: &mut Output) -> Result<(), Stop> {
     use ErrorCode::{
         GroupAuthorizationFailed, GroupIdNotFound, InvalidGroupId, NonEmptyGroup,
         TopicAuthorizationFailed, UnknownTopicOrPartition,
     };
-    let group = call.parsed.value(GROUP)?.unwrap_or_default();
-    let topics = BTreeSet::from_iter(call.parsed.values(TOPIC)?);
-    call.client.reach("deleteShareGroupOffsets(api=FIND_COORDINATOR)", output).await?;
-    let deleted = call
+    let group = invocation.parsed.value(GROUP)?.unwrap_or_default();
+    let topics = BTreeSet::from_iter(invocation.parsed.values(TOPIC)?);
+    invocation.client.reach("deleteShareGroupOffsets(api=FIND_COORDINATOR)", output).await?;
+    let deleted = invocation
         .client
         .admin
         .delete_share_offsets(&group, &Vec::from_iter(topics.iter().map(String::as_str)))
@@ -135,6 +141,6 @@ async fn delete_offsets(call: &Call<'_>, output: &mut Output) -> Result<(), Stop
         .into_iter()
         .map(|(topic, deleted)| vec![topic, deleted.map_or_else(status, |()| "Successful".into())]);
     let layout = [("TOPIC", Width::AtLeast(15)), ("STATUS", Width::Fixed(0))];
-    output.line(format!("\n{}", call.table_lines(&layout, &[], rows.collect()).join("\n")));
+    output.line(format!("\n{}", invocation.table_lines(&layout, &[], rows.collect()).join("\n")));
     Ok(())
 }

@@ -60,7 +60,7 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
     )?;
     parsed.require(&[BOOTSTRAP_SERVER])?;
     if parsed.has(DESCRIBE) {
-        check_parts(&parsed, &[MEMBERS, OFFSETS, STATE])?;
+        check_describe_views(&parsed, &[MEMBERS, OFFSETS, STATE])?;
     }
     if parsed.has(DELETE) {
         let scopes = parsed.count(&[GROUP, ALL_GROUPS]);

@@ -7,7 +7,7 @@ use protocol::messages::streams::{Assignment, DescribedGroup};
 use super::options::TOPOLOGY;
 use crate::kafka_scripts::consumer_groups::describe::or_missing;
 use crate::kafka_scripts::consumer_groups::options::{MEMBERS, STATE, VERBOSE};
-use crate::kafka_scripts::consumer_groups::{Call, print_error};
+use crate::kafka_scripts::consumer_groups::{Invocation, print_error};
 use crate::kafka_scripts::table::Width::{self, AtLeast, Fixed};
 use crate::kafka_scripts::{JavaException, Output, Stop, hash_order, partition_hash};
 
@@ -44,9 +44,9 @@ const VERBOSE_ONLY: &[&str] = &[
 ];
 
 /// Prints the requested information about each group.
-pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
-    let names = call.groups(output).await?;
-    let is_verbose = call.parsed.has(VERBOSE);
+pub(super) async fn print(invocation: &Invocation<'_>, output: &mut Output) -> Result<(), Stop> {
+    let names = invocation.groups(output).await?;
+    let is_verbose = invocation.parsed.has(VERBOSE);
     let offset_columns = [
         ("GROUP", AtLeast(15)),
         ("TOPIC", AtLeast(15)),
@@ -56,22 +56,23 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
         ("LOG-END-OFFSET", Fixed(15)),
         ("OFFSET-LAG", Fixed(if is_verbose { 15 } else { 0 })),
     ];
-    let groups = call.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
+    let groups =
+        invocation.descriptions(&names, output).await.map_err(JavaException::in_execution)?;
     for group in &groups {
         let GroupType::Streams(streams) = &group.group_type else { continue };
-        let (layout, rows) = if call.parsed.has(TOPOLOGY) {
+        let (layout, rows) = if invocation.parsed.has(TOPOLOGY) {
             // Only a plug-in of Apache Kafka stores these descriptions.
             print_error(
                 output,
                 &format!("No topology description is stored for streams group '{}'.", group.group),
             );
             continue;
-        } else if call.parsed.has(MEMBERS) {
+        } else if invocation.parsed.has(MEMBERS) {
             (MEMBER_COLUMNS, members(streams, is_verbose))
-        } else if call.parsed.has(STATE) {
-            (STATE_COLUMNS, vec![state(call, group)])
+        } else if invocation.parsed.has(STATE) {
+            (STATE_COLUMNS, vec![state(invocation, group)])
         } else {
-            (&offset_columns[..], offsets(call, group).await?)
+            (&offset_columns[..], offsets(invocation, group).await?)
         };
         if !rows.is_empty() {
             if group.state == "Empty" {
@@ -80,18 +81,21 @@ pub(super) async fn print(call: &Call<'_>, output: &mut Output) -> Result<(), St
                     &format!("Streams group '{}' has no active members.", group.group),
                 );
             }
-            output.line(call.table_lines(layout, VERBOSE_ONLY, rows).join("\n"));
+            output.line(invocation.table_lines(layout, VERBOSE_ONLY, rows).join("\n"));
         }
     }
-    if call.parsed.has(TOPOLOGY) && !groups.is_empty() { Err(Stop::Exit(1)) } else { Ok(()) }
+    if invocation.parsed.has(TOPOLOGY) && !groups.is_empty() { Err(Stop::Exit(1)) } else { Ok(()) }
 }
 
-async fn offsets(call: &Call<'_>, group: &GroupDescription) -> Result<Vec<Vec<String>>, Stop> {
+async fn offsets(
+    invocation: &Invocation<'_>,
+    group: &GroupDescription,
+) -> Result<Vec<Vec<String>>, Stop> {
     let partitions =
         Vec::from_iter(group.members.iter().flat_map(|member| member.assignment.iter().cloned()));
-    let starts = call.offsets_at(&partitions, OffsetAt::Start).await?;
-    let ends = call.offsets_at(&partitions, OffsetAt::End).await?;
-    let committed = call.committed(&group.group).await?;
+    let starts = invocation.offsets_at(&partitions, OffsetAt::Start).await?;
+    let ends = invocation.offsets_at(&partitions, OffsetAt::End).await?;
+    let committed = invocation.committed(&group.group).await?;
     let rows = hash_order(Vec::from_iter(ends), |(of, _)| partition_hash(of)).into_iter().map(
         |(of, end)| {
             let at = committed.get(&of).and_then(Option::as_ref);
@@ -154,8 +158,8 @@ fn tasks(prefix: &str, all: &Assignment) -> String {
     Vec::from_iter(roles).concat()
 }
 
-fn state(call: &Call<'_>, group: &GroupDescription) -> Vec<String> {
-    let coordinator = format!("{} ({})", call.coordinator_address(group), group.coordinator);
+fn state(invocation: &Invocation<'_>, group: &GroupDescription) -> Vec<String> {
+    let coordinator = format!("{} ({})", invocation.coordinator_address(group), group.coordinator);
     let (epoch, target) = group.epochs.unzip();
     let count = group.members.len().to_string();
     vec![

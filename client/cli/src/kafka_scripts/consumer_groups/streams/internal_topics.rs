@@ -6,28 +6,32 @@ use client::admin::GroupDescription;
 use protocol::ErrorCode;
 
 use super::options::{DELETE_ALL_INTERNAL_TOPICS, DELETE_INTERNAL_TOPIC};
-use crate::kafka_scripts::consumer_groups::{Call, print_error};
+use crate::kafka_scripts::consumer_groups::{Invocation, print_error};
 use crate::kafka_scripts::java::topic_name;
 use crate::kafka_scripts::{JavaException, Output, Stop};
 
 /// Deletes the selected groups, and then their internal topics if that was requested.
-pub(super) async fn delete_with_groups(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
-    let (empty, failed) = call.deletable(output).await?;
-    if !call.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
-        return call.delete_groups(empty, failed, output).await.map(drop);
+pub(super) async fn delete_with_groups(
+    invocation: &Invocation<'_>,
+    output: &mut Output,
+) -> Result<(), Stop> {
+    let (empty, failed) = invocation.deletable(output).await?;
+    if !invocation.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
+        return invocation.delete_groups(empty, failed, output).await.map(drop);
     }
-    let groups = call.descriptions(&empty, output).await?;
+    let groups = invocation.descriptions(&empty, output).await?;
     let topics =
         BTreeMap::from_iter(groups.iter().map(|group| (&group.group, own_topics(group, output))));
-    let mut deleted = call.delete_groups(empty, failed, output).await?;
+    let mut deleted = invocation.delete_groups(empty, failed, output).await?;
     if deleted.is_empty() {
         return Ok(());
     }
     deleted.retain(|group| topics.get(group).is_some_and(|own| !own.is_empty()));
     let mut failures = Vec::new();
     for group in &deleted {
-        failures
-            .extend(delete(call, &topics[group]).await.err().map(|exception| (group, exception)));
+        failures.extend(
+            delete(invocation, &topics[group]).await.err().map(|exception| (group, exception)),
+        );
     }
     if failures.is_empty() {
         output.line(format!(
@@ -45,16 +49,16 @@ pub(super) async fn delete_with_groups(call: &Call<'_>, output: &mut Output) -> 
 
 /// Deletes the internal topics that the command line selects.
 pub(super) async fn delete_after_reset(
-    call: &Call<'_>,
+    invocation: &Invocation<'_>,
     group: &GroupDescription,
     output: &mut Output,
 ) -> Result<(), Stop> {
-    let topics = if call.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
+    let topics = if invocation.parsed.has(DELETE_ALL_INTERNAL_TOPICS) {
         own_topics(group, output)
     } else {
-        call.parsed.values(DELETE_INTERNAL_TOPIC)?
+        invocation.parsed.values(DELETE_INTERNAL_TOPIC)?
     };
-    if let Err(exception) = delete(call, &topics).await {
+    if let Err(exception) = delete(invocation, &topics).await {
         let why = if exception.class()
             == JavaException::of_code(ErrorCode::UnknownTopicOrPartition, None).class()
         {
@@ -70,12 +74,12 @@ pub(super) async fn delete_after_reset(
     Ok(())
 }
 
-async fn delete(call: &Call<'_>, topics: &[String]) -> Result<(), JavaException> {
+async fn delete(invocation: &Invocation<'_>, topics: &[String]) -> Result<(), JavaException> {
     if topics.is_empty() {
         return Ok(());
     }
     let names = topics.iter().map(|name| topic_name(name)).collect::<Result<Vec<_>, _>>()?;
-    Ok(call
+    Ok(invocation
         .client
         .admin
         .delete_topics(&names)
@@ -84,14 +88,14 @@ async fn delete(call: &Call<'_>, topics: &[String]) -> Result<(), JavaException>
         .try_for_each(|(_, deleted)| deleted.map(drop))?)
 }
 
-/// Returns the internal topics that are no sources, and that are named as Kafka Streams names them.
-/// Any client can claim in its topology that a topic is internal.
+/// Returns the internal topics that are not source topics, and that are named as Kafka Streams
+/// names them. Any client can claim in its topology that a topic is internal.
 fn own_topics(group: &GroupDescription, output: &mut Output) -> Vec<String> {
     let [sources, internal] = group.topology();
     let id = &group.group;
-    let (own, foreign): (Vec<&str>, Vec<&str>) =
+    let (own, not_inferred): (Vec<&str>, Vec<&str>) =
         internal.difference(&sources).partition(|topic| is_named_internal(topic, id));
-    for topic in foreign {
+    for topic in not_inferred {
         print_error(
             output,
             &format!(

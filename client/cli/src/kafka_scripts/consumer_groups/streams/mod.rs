@@ -14,7 +14,7 @@ use super::options::{
     DELETE, DESCRIBE, EXECUTE, EXPORT, FROM_FILE, GROUP, LIST, RESET_OFFSETS, refuse,
 };
 use super::plan::{self, Plan};
-use super::{Call, Family, conclude, connect, print_error};
+use super::{GroupKind, Invocation, connect, print_error, report_result};
 use crate::kafka_scripts::table::columns;
 use crate::kafka_scripts::{JavaException, Output, Script, Stop, hash_map_order, start};
 use options::PARSER;
@@ -26,39 +26,41 @@ pub(in crate::kafka_scripts) const SCRIPT: Script = Script {
     classes: &["org.apache.kafka.tools.streams.StreamsGroupCommand"],
     run: |args| {
         start(async move |output| {
-            conclude(act(&args, output).await, Family::Streams, &PARSER, output)
+            report_result(run_action(&args, output).await, GroupKind::Streams, &PARSER, output)
         })
     },
 };
 
-async fn act(args: &[String], output: &mut Output) -> Result<(), Stop> {
+async fn run_action(args: &[String], output: &mut Output) -> Result<(), Stop> {
     let parsed = &options::parse(args)?;
-    let call = Call { parsed, client: &connect(parsed)?, family: Family::Streams };
+    let invocation =
+        Invocation { parsed, client: &connect(parsed)?, group_kind: GroupKind::Streams };
     if parsed.has(LIST) {
-        call.list_in_states(
-            &["Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"],
-            output,
-        )
-        .await
+        invocation
+            .list_in_states(
+                &["Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"],
+                output,
+            )
+            .await
     } else if parsed.has(DESCRIBE) {
-        describe::print(&call, output).await
+        describe::print(&invocation, output).await
     } else if parsed.has(DELETE) {
-        internal_topics::delete_with_groups(&call, output).await
+        internal_topics::delete_with_groups(&invocation, output).await
     } else if parsed.has(RESET_OFFSETS) {
-        reset(&call, output).await
+        reset(&invocation, output).await
     } else {
-        call.delete_offsets(output).await
+        invocation.delete_offsets(output).await
     }
 }
 
-async fn reset(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
+async fn reset(invocation: &Invocation<'_>, output: &mut Output) -> Result<(), Stop> {
     let mut plans = Vec::new();
-    for group in hash_map_order(call.groups(output).await?, String::clone) {
-        let plan = reset_group(call, &group, output).await?;
+    for group in hash_map_order(invocation.groups(output).await?, String::clone) {
+        let plan = reset_group(invocation, &group, output).await?;
         plans.push((group, plan));
     }
-    if call.parsed.has(EXPORT) {
-        output.line(plan::csv(&plans, call.parsed.values(GROUP)?.len() == 1));
+    if invocation.parsed.has(EXPORT) {
+        output.line(plan::csv(&plans, invocation.parsed.values(GROUP)?.len() == 1));
         return Ok(());
     }
     let mut print =
@@ -76,8 +78,12 @@ async fn reset(call: &Call<'_>, output: &mut Output) -> Result<(), Stop> {
 }
 
 /// Computes the new offsets of a group, and commits them with `--execute`.
-async fn reset_group(call: &Call<'_>, group: &str, output: &mut Output) -> Result<Plan, Stop> {
-    let found = match call.descriptions(&[group.to_owned()], output).await {
+async fn reset_group(
+    invocation: &Invocation<'_>,
+    group: &str,
+    output: &mut Output,
+) -> Result<Plan, Stop> {
+    let found = match invocation.descriptions(&[group.to_owned()], output).await {
         Err(exception) if exception.is_a("GroupIdNotFoundException") => None,
         found => found.map_err(|exception| exception.in_execution().in_runtime())?.pop(),
     };
@@ -92,39 +98,39 @@ async fn reset_group(call: &Call<'_>, group: &str, output: &mut Output) -> Resul
         );
         return Ok(Plan::new());
     }
-    let partitions = partitions_to_reset(call, group, output).await?;
-    let plan = call.plan(group, &partitions, output).await?;
-    if call.parsed.has(EXECUTE) {
+    let partitions = partitions_to_reset(invocation, group, output).await?;
+    let plan = invocation.plan(group, &partitions, output).await?;
+    if invocation.parsed.has(EXECUTE) {
         if !plan.is_empty() {
             let offsets =
                 plan.iter().map(|(of, offset)| (of.clone(), CommittedOffset::at(*offset)));
-            call.client.admin.commit_offsets(group, &offsets.collect()).await?;
+            invocation.client.admin.commit_offsets(group, &offsets.collect()).await?;
         }
         if let Some(found) = &found {
-            internal_topics::delete_after_reset(call, found, output).await?;
+            internal_topics::delete_after_reset(invocation, found, output).await?;
         }
     }
     Ok(plan)
 }
 
 async fn partitions_to_reset(
-    call: &Call<'_>,
+    invocation: &Invocation<'_>,
     group: &str,
     output: &mut Output,
 ) -> Result<Vec<TopicPartition>, Stop> {
-    if call.parsed.has(ALL_INPUT_TOPICS) {
-        return call.input_partitions(group, output).await;
+    if invocation.parsed.has(ALL_INPUT_TOPICS) {
+        return invocation.input_partitions(group, output).await;
     }
-    if !call.parsed.has(INPUT_TOPIC) {
+    if !invocation.parsed.has(INPUT_TOPIC) {
         refuse(
-            !call.parsed.has(FROM_FILE),
+            !invocation.parsed.has(FROM_FILE),
             "One of the reset scopes should be defined: --all-input-topics, --input-topic.",
         )?;
         return Ok(Vec::new());
     }
-    let partitions = call.named_partitions().await?;
-    call.check(&partitions).await?;
-    let committed = call.committed(group).await?;
+    let partitions = invocation.named_partitions().await?;
+    invocation.check(&partitions).await?;
+    let committed = invocation.committed(group).await?;
     if partitions.iter().all(|of| committed.contains_key(of)) {
         return Ok(partitions);
     }
@@ -132,7 +138,7 @@ async fn partitions_to_reset(
     Ok(Vec::new())
 }
 
-impl Call<'_> {
+impl Invocation<'_> {
     /// Returns the partitions of a streams group's source topics in which it has committed offsets.
     pub(super) async fn input_partitions(
         &self,

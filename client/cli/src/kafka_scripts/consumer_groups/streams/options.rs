@@ -100,7 +100,7 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
     let has_groups = parsed.count(&[GROUP, ALL_GROUPS]) > 0;
     let has_topics = parsed.count(&[INPUT_TOPIC, ALL_INPUT_TOPICS]) > 0;
     if parsed.has(DESCRIBE) {
-        check_parts(&parsed, &[MEMBERS, OFFSETS, STATE, TOPOLOGY])?;
+        check_describe_views(&parsed, &[MEMBERS, OFFSETS, STATE, TOPOLOGY])?;
     }
     if parsed.has(DELETE) {
         refuse(!has_groups, "Option [delete] takes one of these options: [all-groups], [group]")?;
@@ -130,8 +130,8 @@ pub(super) fn parse(args: &[String]) -> Result<Parsed, Stop> {
         check_exclusive(&parsed, SCENARIOS)?;
     }
     check_internal_topics(&parsed)?;
-    let is_stray = parsed.count(&[DRY_RUN, EXECUTE]) > 0 && !parsed.has(RESET_OFFSETS);
-    refuse(is_stray, "Only Option [reset-offsets] accepts [execute] or [dry-run]")?;
+    let is_misplaced = parsed.count(&[DRY_RUN, EXECUTE]) > 0 && !parsed.has(RESET_OFFSETS);
+    refuse(is_misplaced, "Only Option [reset-offsets] accepts [execute] or [dry-run]")?;
     parsed.forbid(GROUP, &[ALL_GROUPS, LIST])?;
     parsed.forbid(INPUT_TOPIC, &[LIST, DESCRIBE, DELETE])?;
     let actions = parsed.count(&[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS]);
@@ -150,6 +150,10 @@ fn check_internal_topics(parsed: &Parsed) -> Result<(), Stop> {
             "Option [delete-all-internal-topics] takes [execute] when [reset-offsets] is used.";
         return refuse(parsed.has(RESET_OFFSETS) && !parsed.has(EXECUTE), message);
     }
-    let is_wrong = parsed.has(DELETE_INTERNAL_TOPIC) && parsed.count(&[RESET_OFFSETS, EXECUTE]) < 2;
-    refuse(is_wrong, "Option [delete-internal-topic] takes [reset-offsets] when [execute] is used.")
+    let is_invalid =
+        parsed.has(DELETE_INTERNAL_TOPIC) && parsed.count(&[RESET_OFFSETS, EXECUTE]) < 2;
+    refuse(
+        is_invalid,
+        "Option [delete-internal-topic] takes [reset-offsets] when [execute] is used.",
+    )
 }
