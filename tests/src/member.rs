@@ -24,15 +24,15 @@ pub struct Entries {
     /// The current assignment.
     pub assigned: BTreeSet<TopicPartition>,
     /// The number of assignments received.
-    pub rounds: usize,
+    pub assignment_count: usize,
     /// All partitions that were ever revoked.
-    pub lost: Vec<TopicPartition>,
+    pub revoked: Vec<TopicPartition>,
 }
 
 impl EventLog {
-    /// Calls `look` with the entries.
-    pub fn look<T>(&self, look: impl FnOnce(&Entries) -> T) -> T {
-        self.write(|entries| look(entries))
+    /// Calls `inspect` with the entries.
+    pub fn inspect<T>(&self, inspect: impl FnOnce(&Entries) -> T) -> T {
+        self.write(|entries| inspect(entries))
     }
 
     /// Adds the records returned by a poll.
@@ -41,13 +41,13 @@ impl EventLog {
     }
 
     /// The number of partitions that are assigned now.
-    pub fn share(&self) -> usize {
-        self.look(|entries| entries.assigned.len())
+    pub fn assignment_size(&self) -> usize {
+        self.inspect(|entries| entries.assigned.len())
     }
 
     /// The number of records read.
     pub fn count(&self) -> usize {
-        self.look(|entries| entries.read.len())
+        self.inspect(|entries| entries.read.len())
     }
 
     fn write<T>(&self, write: impl FnOnce(&mut Entries) -> T) -> T {
@@ -59,14 +59,14 @@ impl RebalanceListener for EventLog {
     fn assigned(&mut self, partitions: &[TopicPartition]) {
         self.write(|entries| {
             entries.assigned.extend(partitions.iter().cloned());
-            entries.rounds += 1;
+            entries.assignment_count += 1;
         });
     }
 
     fn revoked(&mut self, partitions: &[TopicPartition]) {
         self.write(|entries| {
             entries.assigned.retain(|of| !partitions.contains(of));
-            entries.lost.extend(partitions.iter().cloned());
+            entries.revoked.extend(partitions.iter().cloned());
         });
     }
 }

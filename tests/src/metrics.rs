@@ -113,8 +113,9 @@ impl MetricsFixture {
         let topic = topic.config("segment.bytes", SEGMENT_BYTES.to_string());
         let topic =
             client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
-        let ledger = client.create(NewTopic::new("ledger").partitions(1)).await?;
-        let undecided = client.leave_open("undecided", Record::new(ledger, "a coin")).await?;
+        let transactional_topic = client.create(NewTopic::new("ledger").partitions(1)).await?;
+        let undecided =
+            client.leave_open("undecided", Record::new(transactional_topic, "a coin")).await?;
         crate::process::run_sapwood(
             &broker.address().to_string(),
             "quota set --topic told --storage 1TiB",

@@ -54,8 +54,8 @@ impl RawClient {
 
     /// Sends a request and decodes the response, which must have no bytes left over.
     pub fn call<R: RequestBody>(&mut self, version: i16, request: &R) -> R::Response {
-        let answer = self.send(&frame(version, request));
-        Self::decode::<R>(version, answer)
+        let payload = self.send(&frame(version, request));
+        Self::decode::<R>(version, payload)
     }
 
     /// Joins a group with the consumer protocol, as soon as the group has a coordinator.
@@ -64,12 +64,12 @@ impl RawClient {
         member: &ConsumerGroupHeartbeatRequest,
     ) -> ConsumerGroupHeartbeatResponse {
         let find = FindCoordinatorRequest::default().with_key(member.group_id.0.clone());
-        let not_yet = [ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable];
+        let retriable = [ErrorCode::CoordinatorLoadInProgress, ErrorCode::CoordinatorNotAvailable];
         let joined = wait::until("a coordinator", RESPONSE_TIMEOUT, || {
             self.call(3, &find);
             let response = self.call(1, member);
-            let waits = not_yet.iter().chain([&ErrorCode::NotCoordinator]);
-            (!waits.map(|error| error.code()).any(|code| code == response.error_code))
+            let retriable_codes = retriable.iter().chain([&ErrorCode::NotCoordinator]);
+            (!retriable_codes.map(|error| error.code()).any(|code| code == response.error_code))
                 .then_some(response)
         });
         joined.expect("the member joins in time")
@@ -97,12 +97,17 @@ impl RawClient {
     }
 
     /// Decodes the response to a request.
-    pub fn decode<R: RequestBody>(version: i16, answer: Vec<u8>) -> R::Response {
-        let mut answer = Bytes::from(answer);
-        assert_eq!(header::decode_correlation_id(&mut answer), Ok(CORRELATION_ID));
-        let response = codec::decode_response(version, &mut answer);
+    pub fn decode<R: RequestBody>(version: i16, payload: Vec<u8>) -> R::Response {
+        let mut payload = Bytes::from(payload);
+        assert_eq!(header::decode_correlation_id(&mut payload), Ok(CORRELATION_ID));
+        let response = codec::decode_response(version, &mut payload);
         let response = response.unwrap_or_else(|error| panic!("{:?} {version}: {error}", R::KEY));
-        assert!(answer.is_empty(), "{:?} {version}: {} bytes are left over", R::KEY, answer.len());
+        assert!(
+            payload.is_empty(),
+            "{:?} {version}: {} bytes are left over",
+            R::KEY,
+            payload.len()
+        );
         response
     }
 
@@ -125,9 +130,9 @@ impl RawClient {
     fn read(&mut self) -> std::io::Result<Vec<u8>> {
         let mut size = [0; 4];
         self.0.read_exact(&mut size)?;
-        let mut answer = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("a length")];
-        self.0.read_exact(&mut answer)?;
-        Ok(answer)
+        let mut payload = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("a length")];
+        self.0.read_exact(&mut payload)?;
+        Ok(payload)
     }
 }
 
@@ -174,10 +179,10 @@ impl Advertised {
     /// Sends an ApiVersions request.
     pub fn by(client: &mut RawClient) -> Self {
         let versions = client.call(0, &ApiVersionsRequest::default());
-        let row = |row: &protocol::messages::api_versions_response::ApiVersion| {
-            (row.api_key, row.min_version..=row.max_version)
+        let api = |api: &protocol::messages::api_versions_response::ApiVersion| {
+            (api.api_key, api.min_version..=api.max_version)
         };
-        Self(versions.api_keys.iter().map(row).collect())
+        Self(versions.api_keys.iter().map(api).collect())
     }
 
     /// Removes an API, and returns the versions that are served.

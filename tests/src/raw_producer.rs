@@ -35,8 +35,8 @@ struct Versions {
     end: i16,
 }
 
-const FIRST: Versions = Versions { produce: 11, end: 4 };
-const SECOND: Versions = Versions { produce: 12, end: 5 };
+const TRANSACTION_V1: Versions = Versions { produce: 11, end: 4 };
+const TRANSACTION_V2: Versions = Versions { produce: 12, end: 5 };
 
 /// A producer that writes to the first partition of one topic. All records have timestamp 0.
 #[derive(Debug)]
@@ -76,7 +76,7 @@ impl RawProducer {
         })
         .expect("the topic is created");
         let coordinator = RawClient::connect(coordinator_at);
-        Self { leader, coordinator, coordinator_at, id, topic, versions: SECOND }
+        Self { leader, coordinator, coordinator_at, id, topic, versions: TRANSACTION_V2 }
     }
 
     /// The address of the coordinator.
@@ -87,7 +87,7 @@ impl RawProducer {
     /// Uses transaction version 1: partitions are added explicitly, and the epoch does not change
     /// after each transaction.
     pub fn of_the_first_version(self) -> Self {
-        Self { versions: FIRST, ..self }
+        Self { versions: TRANSACTION_V1, ..self }
     }
 
     fn topic_name(&self) -> TopicName {
@@ -104,8 +104,9 @@ impl RawProducer {
             .with_transactional_id(Some(self.id()))
             .with_transaction_timeout_ms(timeout_ms);
         wait::until("a producer", LIMIT, || {
-            let given = self.coordinator.call(5, &request);
-            (given.error_code == 0).then_some((given.producer_id.0, given.producer_epoch))
+            let initialized = self.coordinator.call(5, &request);
+            (initialized.error_code == 0)
+                .then_some((initialized.producer_id.0, initialized.producer_epoch))
         })
         .expect("the producer is initialized")
     }
@@ -126,8 +127,8 @@ impl RawProducer {
             .with_v3_and_below_producer_id(WireProducerId(producer))
             .with_v3_and_below_producer_epoch(epoch)
             .with_v3_and_below_topics(vec![topic]);
-        let answer = self.coordinator.call(ADD_PARTITIONS, &request);
-        let partitions = &answer.results_by_topic_v3_and_below[0].results_by_partition;
+        let response = self.coordinator.call(ADD_PARTITIONS, &request);
+        let partitions = &response.results_by_topic_v3_and_below[0].results_by_partition;
         code(partitions[0].partition_error_code)
     }
 
@@ -154,9 +155,9 @@ impl RawProducer {
             .with_producer_epoch(epoch)
             .with_topics(vec![topic]);
         let request = AddPartitionsToTxnRequest::default().with_transactions(vec![transaction]);
-        let answers = self.coordinator.call_at_once(count, ADD_PARTITIONS_OF_BROKERS, &request);
-        let codes = answers.iter().map(|answer| {
-            let topics = &answer.results_by_transaction[0].topic_results;
+        let responses = self.coordinator.call_at_once(count, ADD_PARTITIONS_OF_BROKERS, &request);
+        let codes = responses.iter().map(|response| {
+            let topics = &response.results_by_transaction[0].topic_results;
             code(topics[0].results_by_partition[0].partition_error_code)
         });
         codes.collect()
@@ -183,8 +184,8 @@ impl RawProducer {
         let topic =
             TopicRequest::default().with_name(self.topic_name()).with_partition_indexes(vec![0]);
         let request = DescribeProducersRequest::default().with_topics(vec![topic]);
-        let answer = self.leader.call(0, &request);
-        let producers = answer.topics[0].partitions[0].active_producers.iter();
+        let response = self.leader.call(0, &request);
+        let producers = response.topics[0].partitions[0].active_producers.iter();
         producers.map(|one| one.current_txn_start_offset).filter(|begin| *begin >= 0).collect()
     }
 
@@ -211,7 +212,7 @@ impl RawProducer {
             .with_committed(committed);
         let ended = self.coordinator.call(self.versions.end, &request);
         match code(ended.error_code) {
-            ErrorCode::None if self.versions.end < SECOND.end => Ok((producer, epoch)),
+            ErrorCode::None if self.versions.end < TRANSACTION_V2.end => Ok((producer, epoch)),
             ErrorCode::None => Ok((ended.producer_id.0, ended.producer_epoch)),
             error => Err(error),
         }
@@ -255,8 +256,8 @@ pub fn record(
 
 /// Sends the request, and returns the error code of its record.
 pub fn write(leader: &mut RawClient, version: i16, record: &ProduceRequest) -> ErrorCode {
-    let answer = leader.call(version, record);
-    code(answer.responses[0].partition_responses[0].error_code)
+    let response = leader.call(version, record);
+    code(response.responses[0].partition_responses[0].error_code)
 }
 
 fn code(code: i16) -> ErrorCode {

@@ -87,13 +87,13 @@ impl TestClient {
     }
 
     /// The start offset and end offset of a partition.
-    pub async fn extent(&self, of: &TopicPartition) -> Result<(i64, i64)> {
-        let extents = self.admin().offset_bounds([of]).await?;
-        match extents.get(of) {
+    pub async fn offset_bounds(&self, topic_partition: &TopicPartition) -> Result<(i64, i64)> {
+        let bounds = self.admin().offset_bounds([topic_partition]).await?;
+        match bounds.get(topic_partition) {
             Some(OffsetBounds { start: Some(start), end: Some(end) }) => {
                 Ok((start.get(), end.get()))
             }
-            other => anyhow::bail!("no offsets of {of} were returned: {other:?}"),
+            other => anyhow::bail!("no offsets of {topic_partition} were returned: {other:?}"),
         }
     }
 
@@ -112,18 +112,19 @@ impl TestClient {
     ) -> Result<Read> {
         let all: Vec<TopicPartition> = partitions_of(topic, partitions).collect();
         let mut ends = BTreeMap::new();
-        for of in &all {
-            ends.insert(of.clone(), self.extent(of).await?.1);
+        for topic_partition in &all {
+            ends.insert(topic_partition.clone(), self.offset_bounds(topic_partition).await?.1);
         }
         let reset = Some(OffsetAt::Start);
         let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
         let mut consumer = Consumer::new(self.cluster(), options);
         consumer.assign(all.iter().cloned());
-        let mut read: Read = all.into_iter().map(|of| (of, Vec::new())).collect();
+        let mut read: Read =
+            all.into_iter().map(|topic_partition| (topic_partition, Vec::new())).collect();
         let started = wait::now();
         let is_done = |consumer: &Consumer| {
-            let reached = |(of, end): (&TopicPartition, &i64)| {
-                consumer.position(of).is_some_and(|at| at.get() >= *end)
+            let reached = |(topic_partition, end): (&TopicPartition, &i64)| {
+                consumer.position(topic_partition).is_some_and(|at| at.get() >= *end)
             };
             ends.iter().all(reached)
         };

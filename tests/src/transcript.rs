@@ -40,7 +40,7 @@ pub struct TranscriptRunner {
     broker: Sapwood,
     dir: TempDir,
     bin: TempDir,
-    names: Vec<(Regex, &'static str)>,
+    placeholders: Vec<(Regex, &'static str)>,
 }
 
 impl TranscriptRunner {
@@ -50,39 +50,40 @@ impl TranscriptRunner {
         let bin = TempDir::new()?;
         std::os::unix::fs::symlink(binary()?, bin.path().join("sapwood"))?;
         let broker = Sapwood::start()?;
-        let names = names(&broker, dir.path())?;
-        Ok(Self { broker, dir, bin, names })
+        let placeholders = placeholders(&broker, dir.path())?;
+        Ok(Self { broker, dir, bin, placeholders })
     }
 
     /// Plays the transcript in `path` and compares the output, or updates the file.
     pub fn play(&self, path: &Path) -> Result<()> {
         let expected = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
-        let seen = self.seen(&expected)?;
+        let actual = self.actual(&expected)?;
         if std::env::var_os("UPDATE_SCRIPTS").is_some() {
-            return Ok(std::fs::write(path, seen)?);
+            return Ok(std::fs::write(path, actual)?);
         }
-        let wrong =
-            expected.lines().zip(seen.lines()).position(|(expected, seen)| expected != seen);
-        let line = wrong.unwrap_or_else(|| expected.lines().count().min(seen.lines().count()));
-        ensure!(expected == seen, "{} line {}; actual:\n{seen}", path.display(), line + 1);
+        let first_difference =
+            expected.lines().zip(actual.lines()).position(|(expected, actual)| expected != actual);
+        let line = first_difference
+            .unwrap_or_else(|| expected.lines().count().min(actual.lines().count()));
+        ensure!(expected == actual, "{} line {}; actual:\n{actual}", path.display(), line + 1);
         Ok(())
     }
 
     /// Plays the transcript, and returns it with the actual output.
-    fn seen(&self, script: &str) -> Result<String> {
-        let mut seen = String::new();
+    fn actual(&self, script: &str) -> Result<String> {
+        let mut actual = String::new();
         for line in script.lines() {
             if line.starts_with('#') || line.is_empty() {
-                writeln!(seen, "{line}")?;
+                writeln!(actual, "{line}")?;
             } else if let Some(command) = line.strip_prefix("$ ") {
-                writeln!(seen, "{line}")?;
-                self.run(command, &mut seen)?;
+                writeln!(actual, "{line}")?;
+                self.run(command, &mut actual)?;
             }
         }
-        Ok(seen)
+        Ok(actual)
     }
 
-    fn run(&self, command: &str, seen: &mut String) -> Result<()> {
+    fn run(&self, command: &str, actual: &mut String) -> Result<()> {
         let path = std::env::var("PATH").unwrap_or_default();
         let mut shell = Command::new("timeout");
         shell
@@ -101,25 +102,25 @@ impl TranscriptRunner {
         let text = String::from_utf8_lossy(&stdout);
         let errors = String::from_utf8_lossy(&stderr);
         for line in text.lines() {
-            let line = self.named(line);
-            writeln!(seen, "{}", if line.is_empty() { EMPTY } else { &line })?;
+            let line = self.with_placeholders(line);
+            writeln!(actual, "{}", if line.is_empty() { EMPTY } else { &line })?;
         }
         for line in errors.lines() {
-            writeln!(seen, "{}", self.named(&format!("! {line}")).trim_end())?;
+            writeln!(actual, "{}", self.with_placeholders(&format!("! {line}")).trim_end())?;
         }
         match status.code() {
             Some(0) => {}
-            Some(code) => writeln!(seen, "? {code}")?,
-            None => writeln!(seen, "? killed")?,
+            Some(code) => writeln!(actual, "? {code}")?,
+            None => writeln!(actual, "? killed")?,
         }
         Ok(())
     }
 
     /// Replaces text that differs between runs with placeholders. Padding of two or more spaces
     /// around it becomes two spaces.
-    fn named(&self, line: &str) -> String {
+    fn with_placeholders(&self, line: &str) -> String {
         let mut line = line.to_owned();
-        for (pattern, name) in &self.names {
+        for (pattern, name) in &self.placeholders {
             let replaced = |found: &Captures<'_>| {
                 let blanks = |group| if found.get(group).is_some() { "  " } else { "" };
                 format!("{}{name}{}", blanks(1), blanks(2))
@@ -132,7 +133,7 @@ impl TranscriptRunner {
 }
 
 /// Patterns for text that differs between runs, with their placeholders. Longer matches come first.
-fn names(broker: &Sapwood, dir: &Path) -> Result<Vec<(Regex, &'static str)>> {
+fn placeholders(broker: &Sapwood, dir: &Path) -> Result<Vec<(Regex, &'static str)>> {
     let address = broker.address();
     let patterns = [
         (regex::escape(&broker.properties().log_dir().display().to_string()), "{log_dir}"),
@@ -145,8 +146,8 @@ fn names(broker: &Sapwood, dir: &Path) -> Result<Vec<(Regex, &'static str)>> {
         (r"(?:\b\w|\B-)[A-Za-z0-9_-]{20}(?:\w\b|-\B)".into(), "{id}"),
         (r"\b1[0-9]{12}\b".into(), "{ms}"),
     ];
-    let loose = |(pattern, name): (String, &'static str)| {
+    let with_padding = |(pattern, name): (String, &'static str)| {
         Ok((Regex::new(&format!(r"( {{2,}})?(?:{pattern})( {{2,}})?"))?, name))
     };
-    patterns.into_iter().map(loose).collect()
+    patterns.into_iter().map(with_padding).collect()
 }

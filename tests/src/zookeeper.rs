@@ -89,8 +89,8 @@ impl ZkClient {
     pub fn exchange(&mut self, frame: &[u8]) -> io::Result<Response<Vec<u8>>> {
         self.stream.write_all(frame)?;
         loop {
-            if let Some(answer) = self.receive()? {
-                return Ok(answer);
+            if let Some(response) = self.receive()? {
+                return Ok(response);
             }
         }
     }

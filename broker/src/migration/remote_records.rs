@@ -56,7 +56,9 @@ fn topics_with_remote_only_records(dir: &Path, image: &Image) -> io::Result<BTre
         let Some(Subdir::Partition(id)) = Subdir::parse(&entry.name) else { continue };
         let topic = image.topic(&id.topic);
         let remote = topic.and_then(|topic| image.remote().log((topic.id, id.partition)));
-        let Some(remote) = remote.filter(|remote| remote.may_have_history()) else { continue };
+        let Some(remote) = remote.filter(|remote| remote.may_have_remote_only_records()) else {
+            continue;
+        };
         let first = Segment::list(&dir.join(&entry.name))?.iter().map(|segment| segment.base).min();
         if first.max(starts.get(&id).copied()).is_none_or(|start| start > remote.start) {
             topics.insert(id.topic);

@@ -76,8 +76,9 @@ impl TimestampSearch {
     fn largest(&self) -> io::Result<Option<TimestampMs>> {
         let segments = &self.segments;
         // The newest record of a segment that begins before the log may have been deleted.
-        let is_whole = |number: &usize| segments.view(*number).segment.base() >= self.start;
-        let candidates = match segments.sealed_with_largest_timestamp().filter(is_whole) {
+        let starts_within_log =
+            |number: &usize| segments.view(*number).segment.base() >= self.start;
+        let candidates = match segments.sealed_with_largest_timestamp().filter(starts_within_log) {
             Some(number) => number..number + 1,
             None => segments.number_of(self.start)..segments.newest(),
         };
@@ -91,8 +92,8 @@ impl TimestampSearch {
     /// Returns the largest timestamp of a segment's readable records. If the log starts within the
     /// segment, the index cannot be used, because it may refer to earlier records.
     fn largest_in(&self, view: &View) -> io::Result<Option<TimestampMs>> {
-        let whole = view.segment.base() >= self.start;
-        let indexed = if whole { view.last_time(None)? } else { None };
+        let starts_within_log = view.segment.base() >= self.start;
+        let indexed = if starts_within_log { view.last_time(None)? } else { None };
         let mut largest = indexed.map(|entry| entry.timestamp);
         let after = indexed.map_or(self.start, |entry| entry.offset);
         self.each_batch(view, after, |batch| {

@@ -41,7 +41,7 @@ fn marker(
 }
 
 /// Returns the state of a partition after these batches.
-fn after(batches: &[ProducedBatch]) -> Producers {
+fn state_after(batches: &[ProducedBatch]) -> Producers {
     let mut producers = Producers::new(Offset::ZERO);
     for batch in batches {
         producers.apply(NOW, batch);
@@ -66,7 +66,7 @@ fn send(
 
 /// Returns the state after seven batches of ten records each.
 fn seven() -> Producers {
-    after(&(0..7).map(|n| data(1, 0, n * 10, 10, i64::from(n) * 10)).collect::<Vec<_>>())
+    state_after(&(0..7).map(|n| data(1, 0, n * 10, 10, i64::from(n) * 10)).collect::<Vec<_>>())
 }
 
 #[test]
@@ -95,12 +95,12 @@ fn overlaps_gaps_and_other_counts_are_out_of_order() {
 
 #[test]
 fn an_older_epoch_is_fenced_and_a_newer_one_begins_with_zero() {
-    let producers = after(&[data(1, 3, 0, 1, 0)]);
+    let producers = state_after(&[data(1, 3, 0, 1, 0)]);
     assert_eq!(send(&producers, CLIENT, data(1, 2, 1, 1, 1)), Err(ErrorCode::InvalidProducerEpoch));
     let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
     assert_eq!(send(&producers, CLIENT, data(1, 4, 1, 1, 1)), refused);
     assert_eq!(send(&producers, CLIENT, data(1, 4, 0, 1, 1)), Ok(None));
-    let bumped = after(&[data(1, 3, 0, 1, 0), data(1, 4, 0, 1, 1)]);
+    let bumped = state_after(&[data(1, 3, 0, 1, 0), data(1, 4, 0, 1, 1)]);
     let fenced = Err(ErrorCode::InvalidProducerEpoch);
     assert_eq!(send(&bumped, CLIENT, data(1, 3, 0, 1, 2)), fenced, "no duplicate across epochs");
 }
@@ -109,19 +109,19 @@ fn an_older_epoch_is_fenced_and_a_newer_one_begins_with_zero() {
 fn an_unknown_producer_may_begin_with_any_sequence() {
     let producers = Producers::new(Offset::ZERO);
     assert_eq!(send(&producers, CLIENT, data(1, 5, 777, 3, 0)), Ok(None));
-    let producers = after(&[data(1, 5, 777, 3, 0)]);
+    let producers = state_after(&[data(1, 5, 777, 3, 0)]);
     assert_eq!(send(&producers, CLIENT, data(1, 5, 780, 1, 3)), Ok(None));
     assert_eq!(send(&producers, CLIENT, data(1, 5, 777, 3, 3)), Ok(Some((0, 2))));
 }
 
 #[test]
 fn sequences_wrap_inside_a_batch_and_between_batches() {
-    let producers = after(&[data(1, 0, i32::MAX - 1, 4, 0)]);
+    let producers = state_after(&[data(1, 0, i32::MAX - 1, 4, 0)]);
     let state = producers.get(ProducerId(1)).expect("just wrote");
     assert_eq!(state.last_sequence(), Sequence(1));
     assert_eq!(send(&producers, CLIENT, data(1, 0, i32::MAX - 1, 4, 4)), Ok(Some((0, 3))));
     assert_eq!(send(&producers, CLIENT, data(1, 0, 2, 1, 4)), Ok(None));
-    let at_the_edge = after(&[data(1, 0, i32::MAX, 1, 0)]);
+    let at_the_edge = state_after(&[data(1, 0, i32::MAX, 1, 0)]);
     assert_eq!(send(&at_the_edge, CLIENT, data(1, 0, 0, 1, 1)), Ok(None));
 }
 
@@ -138,7 +138,7 @@ fn batches_of_one_append_are_checked_together() {
 #[test]
 fn producers_without_an_id_are_not_tracked() {
     let batch = ProducedBatch { producer_id: ProducerId::NONE, ..data(0, -1, -1, 1, 0) };
-    let producers = after(&[batch]);
+    let producers = state_after(&[batch]);
     assert_eq!(send(&producers, CLIENT, batch), Ok(None));
     assert!(producers.is_empty());
     assert_eq!(producers.end(), Offset(1));
@@ -150,11 +150,11 @@ fn transactional_data_needs_an_open_transaction_or_verification() {
     let first = transactional(1, 0, 0, 1, 0);
     assert_eq!(send(&producers, CLIENT, first), Err(ErrorCode::InvalidTxnState));
     assert_eq!(send(&producers, VERIFIED, first), Ok(None));
-    let open = after(&[first]);
+    let open = state_after(&[first]);
     assert_eq!(send(&open, CLIENT, transactional(1, 0, 1, 1, 1)), Ok(None));
     let mixed = send(&open, CLIENT, data(1, 0, 1, 1, 1));
     assert_eq!(mixed, Err(ErrorCode::InvalidTxnState), "plain data in a transaction");
-    let ended = after(&[first, marker(1, 1, Outcome::Abort, 0, 1)]);
+    let ended = state_after(&[first, marker(1, 1, Outcome::Abort, 0, 1)]);
     let late = send(&ended, CLIENT, transactional(1, 0, 1, 1, 2));
     assert_eq!(
         late,
@@ -167,12 +167,12 @@ fn transactional_data_needs_an_open_transaction_or_verification() {
 fn a_marker_with_an_equal_epoch_is_late_only_for_the_second_transaction_version() {
     let v1 = Origin::Markers { transaction_version: 1 };
     let v2 = Origin::Markers { transaction_version: 2 };
-    let open = after(&[transactional(1, 4, 0, 1, 0)]);
+    let open = state_after(&[transactional(1, 4, 0, 1, 0)]);
     let equal = marker(1, 4, Outcome::Commit, 0, 1);
     assert_eq!(send(&open, v1, equal), Ok(None));
     assert_eq!(send(&open, v2, equal), Err(ErrorCode::InvalidProducerEpoch));
     assert_eq!(send(&open, v2, marker(1, 5, Outcome::Commit, 0, 1)), Ok(None));
-    let ended = after(&[transactional(1, 4, 0, 1, 0), marker(1, 5, Outcome::Commit, 0, 1)]);
+    let ended = state_after(&[transactional(1, 4, 0, 1, 0), marker(1, 5, Outcome::Commit, 0, 1)]);
     assert_eq!(
         send(&ended, v2, marker(1, 5, Outcome::Commit, 0, 2)),
         Ok(None),
@@ -183,7 +183,7 @@ fn a_marker_with_an_equal_epoch_is_late_only_for_the_second_transaction_version(
 #[test]
 fn a_zombie_coordinator_is_fenced() {
     let markers = Origin::Markers { transaction_version: 1 };
-    let ended = after(&[transactional(1, 0, 0, 1, 0), marker(1, 0, Outcome::Commit, 7, 1)]);
+    let ended = state_after(&[transactional(1, 0, 0, 1, 0), marker(1, 0, Outcome::Commit, 7, 1)]);
     let zombie = marker(1, 0, Outcome::Abort, 6, 2);
     assert_eq!(send(&ended, markers, zombie), Err(ErrorCode::TransactionCoordinatorFenced));
     assert_eq!(send(&ended, Origin::Replication, zombie), Ok(None), "replicas accept everything");
@@ -193,18 +193,21 @@ fn a_zombie_coordinator_is_fenced() {
 fn batches_of_coordinators_need_no_sequences() {
     let coordinator = Origin::Coordinator { verified: true };
     let offsets = ProducedBatch { base_sequence: Sequence::NONE, ..transactional(1, 0, 0, 1, 0) };
-    let producers = after(&[offsets]);
+    let producers = state_after(&[offsets]);
     assert_eq!(send(&producers, coordinator, offsets), Ok(None));
     assert_eq!(
-        send(&after(&[data(1, 2, 0, 1, 0)]), coordinator, offsets),
+        send(&state_after(&[data(1, 2, 0, 1, 0)]), coordinator, offsets),
         Err(ErrorCode::InvalidProducerEpoch)
     );
 }
 
 #[test]
 fn the_last_stable_offset_waits_for_the_first_transaction_and_for_its_marker_to_be_replicated() {
-    let mut producers =
-        after(&[data(9, 0, 0, 5, 0), transactional(1, 0, 0, 1, 5), transactional(2, 0, 0, 1, 6)]);
+    let mut producers = state_after(&[
+        data(9, 0, 0, 5, 0),
+        transactional(1, 0, 0, 1, 5),
+        transactional(2, 0, 0, 1, 6),
+    ]);
     let stable = |p: &Producers, high_watermark| {
         p.last_stable_offset(Offset(high_watermark), Offset::ZERO).get()
     };
@@ -231,7 +234,7 @@ fn the_last_stable_offset_waits_for_the_first_transaction_and_for_its_marker_to_
 
 #[test]
 fn deleted_records_cannot_hold_the_last_stable_offset_below_the_start() {
-    let producers = after(&[transactional(1, 0, 0, 10, 0)]);
+    let producers = state_after(&[transactional(1, 0, 0, 10, 0)]);
     assert_eq!(producers.last_stable_offset(Offset(10), Offset(4)), Offset(4));
 }
 
@@ -244,7 +247,7 @@ fn retention_keeps_the_state_of_producers() {
 
 #[test]
 fn idle_producers_expire_unless_their_transaction_is_open() {
-    let mut producers = after(&[data(1, 0, 0, 1, 0), transactional(2, 0, 0, 1, 1)]);
+    let mut producers = state_after(&[data(1, 0, 0, 1, 0), transactional(2, 0, 0, 1, 1)]);
     let limits = Limits { expiration_ms: 1000, producers_max: 10 };
     assert_eq!(producers.forget(TimestampMs(NOW.get() + 999), &limits), 0);
     assert_eq!(
@@ -262,7 +265,7 @@ fn above_the_limit_the_oldest_tenth_of_producers_expires() {
     let limits = Limits { expiration_ms: i64::MAX, producers_max: 100 };
     let mut many: Vec<_> = (1..=100).map(|n| data(n, 0, 0, 1, n)).collect();
     many.insert(0, transactional(0, 0, 0, 1, 0));
-    let mut producers = after(&many);
+    let mut producers = state_after(&many);
     assert_eq!(producers.forget(NOW, &limits), 11);
     assert_eq!(producers.len(), 90);
     assert!(producers.get(ProducerId(0)).is_some(), "its transaction is open");
@@ -292,7 +295,7 @@ fn snapshots_without_a_segment_are_strays_except_that_of_a_clean_shutdown() {
 
 #[test]
 fn a_snapshot_has_kafkas_format() {
-    let snapshot = after(&[data(7, 2, 4, 3, 100)]).snapshot().expect("something was applied");
+    let snapshot = state_after(&[data(7, 2, 4, 3, 100)]).snapshot().expect("something was applied");
     assert_eq!(snapshot.end, Offset(103));
     let mut row = Vec::new();
     row.extend(1i32.to_be_bytes()); // rows
@@ -310,7 +313,7 @@ fn a_snapshot_has_kafkas_format() {
 
 #[test]
 fn damaged_and_truncated_snapshots_are_detected() {
-    let good = after(&[data(7, 2, 4, 3, 100), transactional(8, 0, 0, 1, 103)]);
+    let good = state_after(&[data(7, 2, 4, 3, 100), transactional(8, 0, 0, 1, 103)]);
     let good = good.snapshot().expect("something was applied");
     for bit in 0..good.bytes.len() * 8 {
         let mut bad = good.bytes.clone();
@@ -327,11 +330,11 @@ fn damaged_and_truncated_snapshots_are_detected() {
 
 #[test]
 fn a_snapshot_is_due_whenever_the_log_has_grown() {
-    let mut quiet = Producers::new(Offset::ZERO);
-    assert_eq!(quiet.snapshot(), None);
-    quiet.advance_end(Offset(10));
-    quiet.saved(&quiet.snapshot().expect("even without producers"));
-    assert_eq!(quiet.snapshot(), None, "nothing new");
+    let mut without_producers = Producers::new(Offset::ZERO);
+    assert_eq!(without_producers.snapshot(), None);
+    without_producers.advance_end(Offset(10));
+    without_producers.saved(&without_producers.snapshot().expect("even without producers"));
+    assert_eq!(without_producers.snapshot(), None, "nothing new");
 }
 
 /// A step of the simulation: a client sends or retries a batch, a transaction begins or ends, or
@@ -520,11 +523,11 @@ proptest! {
         let _ = Snapshot::load(Offset(1 << 40), &bytes, NOW);
         // Try again with a valid header, so that the rows themselves are checked.
         let rows = bytes.len() / 46;
-        let mut guarded = i32::try_from(rows).expect("small").to_be_bytes().to_vec();
-        guarded.extend(bytes.into_iter().take(rows * 46));
-        let crc = protocol::crc32c::crc32c(&guarded);
-        let sealed = [&[0, 1], crc.to_be_bytes().as_slice(), &guarded].concat();
-        let loaded = Snapshot::load(Offset(1 << 40), &sealed, NOW);
+        let mut checksummed = i32::try_from(rows).expect("small").to_be_bytes().to_vec();
+        checksummed.extend(bytes.into_iter().take(rows * 46));
+        let crc = protocol::crc32c::crc32c(&checksummed);
+        let with_header = [&[0, 1], crc.to_be_bytes().as_slice(), &checksummed].concat();
+        let loaded = Snapshot::load(Offset(1 << 40), &with_header, NOW);
         let were_rows_checked = matches!(loaded, Ok(_) | Err(CorruptSnapshot::Row { .. } | CorruptSnapshot::SharedOffset(_)));
         prop_assert!(were_rows_checked, "{:?}", loaded);
     }

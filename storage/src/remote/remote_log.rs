@@ -79,7 +79,7 @@ impl RemoteLog {
     }
 
     /// Returns whether the log may start before its local records.
-    pub fn may_have_history(&self) -> bool {
+    pub fn may_have_remote_only_records(&self) -> bool {
         !self.is_compacted && !self.epoch_ranges.is_empty()
     }
 
@@ -261,9 +261,9 @@ mod tests {
         }
         assert_eq!(copy, log);
 
-        let mut history = RemoteLog::default();
-        propose(&mut history, 0, (7, 0, 10));
-        propose(&mut history, 0, (first, 10, 20));
-        assert_eq!((history.is_compacted, ranges(&history)), (false, vec![(0, 10)]));
+        let mut uncompacted = RemoteLog::default();
+        propose(&mut uncompacted, 0, (7, 0, 10));
+        propose(&mut uncompacted, 0, (first, 10, 20));
+        assert_eq!((uncompacted.is_compacted, ranges(&uncompacted)), (false, vec![(0, 10)]));
     }
 }

@@ -4,8 +4,8 @@
 //! ```text
 //! remote-segments/<topic id>/<partition>/<name>
 //!
-//! <first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_<max
-//! timestamp>_<bytes>
+//! <first offset>_<end offset>_<range's epoch>_<range's number>_<last epoch>_
+//!     <max timestamp>_<bytes>
 //! ```
 
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};

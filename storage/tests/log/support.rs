@@ -24,7 +24,7 @@ pub(crate) fn mem_disk() -> MemDisk {
     disk
 }
 
-pub(crate) fn opening(clean_shutdown: bool, recovery_point: Offset) -> OpenContext {
+pub(crate) fn open_context(clean_shutdown: bool, recovery_point: Offset) -> OpenContext {
     OpenContext {
         topic_id: None,
         clean_shutdown,
@@ -38,15 +38,15 @@ pub(crate) fn open_with(
     disk: &AnyDisk,
     dir: &Path,
     config: LogConfig,
-    opening: OpenContext,
+    open_context: OpenContext,
 ) -> (Log, Recovery) {
     let files = OpenFiles::new(disk.clone(), Budget::default());
-    Log::open(&files, dir, config, opening).expect("the log opens")
+    Log::open(&files, dir, config, open_context).expect("the log opens")
 }
 
 /// Opens a log as after a crash, without any checkpoint.
 pub(crate) fn open(disk: &AnyDisk, config: LogConfig) -> Log {
-    open_with(disk, Path::new(DIR), config, opening(false, Offset::ZERO)).0
+    open_with(disk, Path::new(DIR), config, open_context(false, Offset::ZERO)).0
 }
 
 /// Builds a batch with a record of `len` bytes for each timestamp.
@@ -63,7 +63,7 @@ pub(crate) fn batch_of(timestamps: &[i64], len: usize, options: BatchOptions) ->
     builder.build(Offset::ZERO).expect("a batch")
 }
 
-pub(crate) fn by(epoch: i32) -> LeaderAppend {
+pub(crate) fn in_epoch(epoch: i32) -> LeaderAppend {
     LeaderAppend {
         epoch: LeaderEpoch(epoch),
         now: TimestampMs(0),
@@ -72,7 +72,7 @@ pub(crate) fn by(epoch: i32) -> LeaderAppend {
 }
 
 pub(crate) fn append(log: &mut Log, batch: RecordBatch) -> Result<Appended, AppendError> {
-    log.append_leader(vec![batch], by(0))
+    log.append_leader(vec![batch], in_epoch(0))
 }
 
 pub(crate) fn flush(log: &mut Log) {

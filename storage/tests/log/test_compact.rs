@@ -12,10 +12,10 @@ use storage::disk::{Disk, Fault, MemDisk};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig};
 
-use crate::support::{DIR, all, append, by, flush, open, open_with, opening, read_all};
+use crate::support::{DIR, all, append, flush, in_epoch, open, open_context, open_with, read_all};
 
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-const RULES: CompactionLimits = CompactionLimits {
+const COMPACTION_LIMITS: CompactionLimits = CompactionLimits {
     delete_retention_ms: 1000,
     keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 1000,
@@ -60,7 +60,7 @@ fn written(mut log: Log, keys: u8, records: i64) -> Log {
 pub(crate) fn compact(log: &mut Log) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
-    compaction.run(dirty_range, NOW, RULES, ThrottleFn::unlimited(), |swap| {
+    compaction.run(dirty_range, NOW, COMPACTION_LIMITS, ThrottleFn::unlimited(), |swap| {
         match log.swap_in(swap) {
             Ok(Some(_)) => ControlFlow::Continue(()),
             Ok(None) | Err(_) => ControlFlow::Break(()),
@@ -100,7 +100,7 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     log.close().expect("closed");
     for clean in [true, false] {
         let (log, report) =
-            open_with(&disk.any(), DIR.as_ref(), config(), opening(clean, Offset::ZERO));
+            open_with(&disk.any(), DIR.as_ref(), config(), open_context(clean, Offset::ZERO));
         assert_eq!((log.end_offset(), report.truncated), (end, None));
         assert_eq!(last_of_each(&log), after);
     }
@@ -146,7 +146,7 @@ fn recovery_removes_only_a_damaged_batch_and_keeps_the_evidence() {
         disk.corrupt(format!("{DIR}/{:020}.log", 0).as_ref(), at).expect("the segment exists");
         for _again in 0..2 {
             let (log, _) =
-                open_with(&disk.any(), DIR.as_ref(), config, opening(false, Offset::ZERO));
+                open_with(&disk.any(), DIR.as_ref(), config, open_context(false, Offset::ZERO));
             let found = (last_of_each(&log).1, log.end_offset(), log.suspect_from());
             assert_eq!(found, (32, Offset(33), Some(Offset(3))), "byte {at}");
         }
@@ -165,7 +165,7 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     drop(log);
     let deleting = LogConfig { compact: false, ..config() };
     let (log, report) =
-        open_with(&disk.any(), DIR.as_ref(), deleting, opening(false, Offset::ZERO));
+        open_with(&disk.any(), DIR.as_ref(), deleting, open_context(false, Offset::ZERO));
     assert_eq!((log.end_offset(), report.truncated), (end, None));
     assert_eq!(last_of_each(&log), before);
 }
@@ -196,7 +196,8 @@ fn the_producers_of_compacted_records_are_known_after_a_crash() {
     let known = |log: &Log| log.producers().get(ProducerId(7)).cloned();
     let before = known(&log);
     drop(log);
-    let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, Offset::ZERO));
+    let (log, _) =
+        open_with(&disk.any(), DIR.as_ref(), config(), open_context(false, Offset::ZERO));
     assert_eq!(known(&log), before);
 }
 
@@ -210,7 +211,7 @@ fn compaction_does_not_change_the_start_of_an_epoch() {
     for (time, epoch) in
         (0..60).zip([0, 0, 0, 0, 0, 2, 2, 2, 5].into_iter().chain(std::iter::repeat(5)))
     {
-        let appended = log.append_leader(vec![put(time as u8 % 3, time)], by(epoch));
+        let appended = log.append_leader(vec![put(time as u8 % 3, time)], in_epoch(epoch));
         appended.expect("appended");
     }
     flush(&mut log);
@@ -218,7 +219,8 @@ fn compaction_does_not_change_the_start_of_an_epoch() {
     let epochs = log.epochs().clone();
     assert!(read_all(&log, Offset::ZERO).len() < 30, "it is compacted");
     drop(log);
-    let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, Offset::ZERO));
+    let (log, _) =
+        open_with(&disk.any(), DIR.as_ref(), config(), open_context(false, Offset::ZERO));
     assert_eq!(log.epochs(), &epochs);
     assert_eq!(
         epochs.end_offset_for(LeaderEpoch(0), log.end_offset()).map(|end| end.end_offset),
@@ -239,11 +241,17 @@ fn an_interrupted_pass_is_completed_by_the_next_one() {
         };
         let compaction = log.compaction(log.end_offset());
         let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
-        let ended = compaction.run(dirty_range, NOW, RULES, ThrottleFn::new(&throttle), |swap| {
-            let removal = log.swap_in(swap).expect("no fault");
-            assert!(removal.is_some(), "no segment has changed");
-            ControlFlow::Continue(())
-        });
+        let ended = compaction.run(
+            dirty_range,
+            NOW,
+            COMPACTION_LIMITS,
+            ThrottleFn::new(&throttle),
+            |swap| {
+                let removal = log.swap_in(swap).expect("no fault");
+                assert!(removal.is_some(), "no segment has changed");
+                ControlFlow::Continue(())
+            },
+        );
         assert_eq!(ended.expect("no fault"), None, "after {batches} batches");
         assert_eq!(last_of_each(&log).0, before);
     }
@@ -256,8 +264,9 @@ fn a_read_plan_returns_its_records_or_an_error() {
     let disk = MemDisk::new();
     written(open(&disk.any(), config()), 3, 100).close().expect("closed");
     let files = OpenFiles::new(disk.any(), Budget { files_max: 1, maps_max: 0 });
-    let opening = opening(true, Offset::ZERO);
-    let (mut log, _) = Log::open(&files, DIR.as_ref(), config(), opening).expect("the log opens");
+    let open_context = open_context(true, Offset::ZERO);
+    let (mut log, _) =
+        Log::open(&files, DIR.as_ref(), config(), open_context).expect("the log opens");
     let limits = all(log.end_offset());
     let plans: Vec<_> = [0, 12, 24, 36, 48, 60, 72]
         .map(Offset)
@@ -287,10 +296,11 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
     log.truncate_to(Offset(5), |_| Ok(())).expect("no fault");
     let before = last_of_each(&log);
-    let result = compaction.run(dirty_range, NOW, RULES, ThrottleFn::unlimited(), |swap| {
-        assert!(log.swap_in(swap).expect("no fault").is_none());
-        ControlFlow::Break(())
-    });
+    let result =
+        compaction.run(dirty_range, NOW, COMPACTION_LIMITS, ThrottleFn::unlimited(), |swap| {
+            assert!(log.swap_in(swap).expect("no fault").is_none());
+            ControlFlow::Break(())
+        });
     // The files that the pass wanted to read may already be gone.
     assert!(
         matches!(result, Ok(None) | Err(CompactError::Io(_) | CompactError::Batch(_))),
@@ -325,7 +335,8 @@ fn a_log_opens_with_every_key_after_an_interrupted_compaction() {
             let _ = compact(&mut log);
             drop(log);
             disk.crash(seed);
-            let (log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(false, flushed));
+            let (log, _) =
+                open_with(&disk.any(), DIR.as_ref(), config(), open_context(false, flushed));
             assert_eq!(log.end_offset(), end, "cut {cut}, seed {seed}");
             assert_eq!(last_of_each(&log).0, expected, "cut {cut}, seed {seed}");
         }

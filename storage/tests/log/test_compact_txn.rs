@@ -17,7 +17,7 @@ use storage::producer::Origin;
 use crate::support::{flush, mem_disk, open, read_all};
 
 const POLICY: Policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-const RULES: CompactionLimits = CompactionLimits {
+const COMPACTION_LIMITS: CompactionLimits = CompactionLimits {
     delete_retention_ms: 1000,
     keeps_expired_from: Offset(i64::MAX),
     segment_bytes: 600,
@@ -95,9 +95,9 @@ impl World {
     }
 
     fn append(&mut self, batch: RecordBatch, origin: Origin) -> Offset {
-        let by = LeaderAppend { epoch: LeaderEpoch(0), now: self.now, origin };
+        let leader_append = LeaderAppend { epoch: LeaderEpoch(0), now: self.now, origin };
         let end = self.log.end_offset();
-        self.log.append_leader(vec![batch], by).expect("appended");
+        self.log.append_leader(vec![batch], leader_append).expect("appended");
         self.replicated();
         end
     }
@@ -141,8 +141,8 @@ impl World {
         self.append(batch, Origin::Markers { transaction_version: 0 });
         match outcome {
             Outcome::Commit => {
-                let his = self.written.iter_mut().filter(|one| one.open == Some(producer));
-                for one in his {
+                let uncommitted = self.written.iter_mut().filter(|one| one.open == Some(producer));
+                for one in uncommitted {
                     one.open = None;
                 }
             }
@@ -159,14 +159,19 @@ impl World {
         let compaction = self.log.compaction(self.last_stable());
         let dirty_range =
             compaction.dirty_range(self.cleaned, self.now, &POLICY).expect("no fault");
-        let cleaned =
-            compaction.run(dirty_range, self.now, RULES, ThrottleFn::unlimited(), |swap| {
+        let cleaned = compaction.run(
+            dirty_range,
+            self.now,
+            COMPACTION_LIMITS,
+            ThrottleFn::unlimited(),
+            |swap| {
                 assert!(
                     self.log.swap_in(swap).expect("no fault").is_some(),
                     "no segment has changed"
                 );
                 ControlFlow::Continue(())
-            });
+            },
+        );
         self.cleaned = cleaned.expect("no fault").expect("no segment has changed");
     }
 

@@ -21,7 +21,8 @@ use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig, Recovery};
 
 use crate::support::{
-    DIR, batch_of, by, delete_before, mem_disk, open_with, opening, read_all, start_keeping,
+    DIR, batch_of, delete_before, in_epoch, mem_disk, open_context, open_with, read_all,
+    start_keeping,
 };
 
 /// A seeded random generator.
@@ -95,9 +96,9 @@ impl Run {
 
     fn open(&self, point: i64) -> Option<(Log, Recovery)> {
         let files = OpenFiles::new(self.disk.any(), Budget { files_max: 2, maps_max: 2 });
-        let mut opening = opening(false, Offset(point));
-        opening.log_start_offset = Offset(self.expected.first);
-        Log::open(&files, Path::new(DIR), self.config, opening).ok()
+        let mut open_context = open_context(false, Offset(point));
+        open_context.log_start_offset = Offset(self.expected.first);
+        Log::open(&files, Path::new(DIR), self.config, open_context).ok()
     }
 
     /// Runs operations until one fails because the power is off.
@@ -130,7 +131,7 @@ impl Run {
         self.expected.epoch = epoch;
         // The batch may be in the log even if the append fails.
         self.expected.batches.push(Stored { base, next, epoch, body });
-        log.append_leader(vec![batch], by(epoch)).map(drop).map_err(drop)
+        log.append_leader(vec![batch], in_epoch(epoch)).map(drop).map_err(drop)
     }
 
     fn batch(&mut self, log: &Log) -> RecordBatch {
@@ -310,8 +311,12 @@ fn a_power_cut_loses_no_flushed_records_and_leaves_no_gaps() {
 #[test]
 fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     let disk = mem_disk();
-    let (mut log, _) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
+    let (mut log, _) = open_with(
+        &disk.any(),
+        Path::new(DIR),
+        LogConfig::default(),
+        open_context(false, Offset::ZERO),
+    );
     let options = BatchOptions::default();
     crate::support::append(&mut log, batch_of(&[1], 5000, options)).expect("appended");
     crate::support::flush(&mut log);
@@ -319,13 +324,21 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     disk.inject(Fault::Sync, 1);
     log.unflushed().expect("unsynced").run().expect_err("the sync fails");
     drop(log);
-    let (log, _) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
+    let (log, _) = open_with(
+        &disk.any(),
+        Path::new(DIR),
+        LogConfig::default(),
+        open_context(false, Offset(1)),
+    );
     let end = log.end_offset();
     drop(log);
     disk.crash(1);
-    let (log, _) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(1)));
+    let (log, _) = open_with(
+        &disk.any(),
+        Path::new(DIR),
+        LogConfig::default(),
+        open_context(false, Offset(1)),
+    );
     assert_eq!(log.end_offset(), end, "what the restart served is still there after the power cut");
 }
 
@@ -342,15 +355,15 @@ fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
     for seed in 0..200 {
         let disk = mem_disk();
         let (mut log, _) =
-            open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO));
+            open_with(&disk.any(), Path::new(DIR), config, open_context(false, Offset::ZERO));
         append(&mut log, 0);
         let end = log.close().expect("closed");
-        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
+        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, open_context(true, end));
         for time in 1..9 {
             append(&mut log, time);
         }
         disk.crash(seed);
-        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(false, end));
+        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, open_context(false, end));
         let found = read_all(&log, Offset::ZERO);
         let bases: Vec<_> = found.iter().map(|batch| batch.header().base_offset.get()).collect();
         assert_eq!(bases, (0..log.end_offset().get()).collect::<Vec<_>>(), "seed {seed}");
@@ -365,7 +378,7 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
             &disk.any(),
             Path::new(DIR),
             LogConfig::default(),
-            opening(false, Offset::ZERO),
+            open_context(false, Offset::ZERO),
         );
         let options = BatchOptions::default();
         for time in 0..10 {
@@ -375,15 +388,23 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
         log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
         drop(log);
         disk.crash(seed);
-        let (mut log, _) =
-            open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
+        let (mut log, _) = open_with(
+            &disk.any(),
+            Path::new(DIR),
+            LogConfig::default(),
+            open_context(false, Offset(2)),
+        );
         assert_eq!(log.end_offset(), Offset(2), "a truncation is durable");
         // The new batch is as long as the one it replaces, so the next stale batch would follow it
         // without a gap.
         crate::support::append(&mut log, batch_of(&[77], 3000, options)).expect("appended");
         disk.crash(seed + 1000);
-        let (log, _) =
-            open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
+        let (log, _) = open_with(
+            &disk.any(),
+            Path::new(DIR),
+            LogConfig::default(),
+            open_context(false, Offset(2)),
+        );
         assert!(log.end_offset() <= Offset(3), "{log:?}");
     }
 }

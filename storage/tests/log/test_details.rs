@@ -12,8 +12,8 @@ use storage::log::{
 
 use crate::support::mem_disk;
 use crate::support::{
-    DIR, ages, all, append, batch, batch_of, by, delete_before, flush, open, open_with, opening,
-    read,
+    DIR, ages, all, append, batch, batch_of, delete_before, flush, in_epoch, open, open_context,
+    open_with, read,
 };
 
 fn names(disk: &MemDisk) -> Vec<String> {
@@ -24,9 +24,9 @@ fn names(disk: &MemDisk) -> Vec<String> {
 #[test]
 fn an_empty_partition_has_only_an_empty_segment_and_its_metadata_file() {
     let disk = mem_disk();
-    let mut opening = opening(true, Offset::ZERO);
-    opening.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
-    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening);
+    let mut open_context = open_context(true, Offset::ZERO);
+    open_context.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
+    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), LogConfig::default(), open_context);
     assert_eq!(names(&disk), ["00000000000000000000.log", "partition.metadata"]);
     assert!(log.unflushed().is_none(), "there is nothing to sync");
     let before = disk.changes();
@@ -37,7 +37,7 @@ fn an_empty_partition_has_only_an_empty_segment_and_its_metadata_file() {
 #[test]
 fn a_directory_of_another_topic_is_refused() {
     let disk = mem_disk();
-    let mut first = opening(false, Offset::ZERO);
+    let mut first = open_context(false, Offset::ZERO);
     first.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
     open_with(&disk.any(), Path::new(DIR), LogConfig::default(), first);
     let mut second = first;
@@ -85,10 +85,10 @@ fn an_append_sets_offsets_epoch_and_log_append_time() {
     let disk = mem_disk();
     let config = LogConfig { timestamp_type: TimestampType::LogAppendTime, ..LogConfig::default() };
     let mut log = open(&disk.any(), config);
-    let mut how = by(3);
-    how.now = TimestampMs(777);
-    log.append_leader(vec![batch(&[1, 2], 10)], how).expect("appended");
-    let appended = log.append_leader(vec![batch(&[1], 10)], how).expect("appended");
+    let mut leader_append = in_epoch(3);
+    leader_append.now = TimestampMs(777);
+    log.append_leader(vec![batch(&[1, 2], 10)], leader_append).expect("appended");
+    let appended = log.append_leader(vec![batch(&[1], 10)], leader_append).expect("appended");
     assert_eq!(appended.base_offset, Offset(2));
     assert_eq!(appended.log_append_time, Some(TimestampMs(777)));
     let found = crate::support::read_all(&log, Offset::ZERO);
@@ -129,7 +129,7 @@ fn a_duplicate_batch_is_not_written_and_returns_its_first_offsets() {
             &disk.any(),
             Path::new(DIR),
             LogConfig::default(),
-            opening(clean, recovery_point),
+            open_context(clean, recovery_point),
         )
         .0;
         assert!(append(&mut log, sent(2)).expect("known").duplicate, "after a restart too");
@@ -148,20 +148,20 @@ fn an_append_to_a_full_disk_can_be_retried() {
     append(&mut log, batch(&[1], 100)).expect("appended");
     flush(&mut log);
     disk.set_capacity(Some(70_000));
-    let mut taken = 1;
+    let mut accepted = 1;
     let refused = loop {
         match append(&mut log, batch(&[1], 10_000)) {
-            Ok(_) => taken += 1,
+            Ok(_) => accepted += 1,
             Err(error) => break error,
         }
     };
     assert!(matches!(refused, AppendError::NoSpace(_)), "{refused}");
     assert!(!log.is_failed());
-    assert_eq!(log.end_offset(), Offset(taken));
+    assert_eq!(log.end_offset(), Offset(accepted));
     disk.set_capacity(None);
     flush(&mut log);
     append(&mut log, batch(&[1], 10_000)).expect("there is space again");
-    assert_eq!(crate::support::read_all(&log, Offset::ZERO).len() as i64, taken + 1);
+    assert_eq!(crate::support::read_all(&log, Offset::ZERO).len() as i64, accepted + 1);
 }
 
 #[test]
@@ -196,8 +196,12 @@ fn a_failed_write_fences_the_log_and_is_truncated_by_recovery() {
     assert!(matches!(append(&mut log, batch(&[2], 100)), Err(AppendError::Failed(_))));
     assert!(matches!(append(&mut log, batch(&[3], 100)), Err(AppendError::Fenced)));
     drop(log);
-    let (log, report) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset::ZERO));
+    let (log, report) = open_with(
+        &disk.any(),
+        Path::new(DIR),
+        LogConfig::default(),
+        open_context(false, Offset::ZERO),
+    );
     assert_eq!(log.end_offset(), Offset(1));
     assert_eq!(report.truncated.expect("half a batch was cut").at, Offset(1));
 }
@@ -357,8 +361,8 @@ fn a_segment_keeps_its_age_when_its_log_is_opened() {
         append(&mut log, batch(&[first], 10)).expect("appended");
         let end = log.close().expect("closed");
         drop(log);
-        let opening = OpenContext { now: TimestampMs(700), ..opening(true, end) };
-        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening);
+        let open_context = OpenContext { now: TimestampMs(700), ..open_context(true, end) };
+        let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, open_context);
         assert_eq!(log.next_roll(), Some(TimestampMs(due)));
         assert!(log.roll_if_due(TimestampMs(due + 1)).expect("rolled"));
     }
@@ -395,7 +399,7 @@ fn missing_and_damaged_indexes_are_rebuilt() {
                 ),
             }
         }
-        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
+        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, open_context(true, end));
         assert_eq!(log.end_offset(), end, "{damage}");
         for offset in [0, 1, 100, 299, 300, 301, 450, 499] {
             let bytes = read(&log, Offset(offset), all(Offset(offset + 1)));
@@ -422,10 +426,14 @@ fn a_clean_start_reads_next_to_nothing() {
     }
     let end = log.close().expect("closed");
     let (log, report) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(true, end));
+        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), open_context(true, end));
     assert_eq!((log.end_offset(), report.scanned_bytes), (end, 0));
-    let (log, report) =
-        open_with(&disk.any(), Path::new(DIR), LogConfig::default(), opening(false, Offset(900)));
+    let (log, report) = open_with(
+        &disk.any(),
+        Path::new(DIR),
+        LogConfig::default(),
+        open_context(false, Offset(900)),
+    );
     assert_eq!(log.end_offset(), end);
     let rest = 101 * batch(&[1], 10_000).size_in_bytes() as u64;
     assert!(report.scanned_bytes <= rest + 4096, "{} bytes were scanned", report.scanned_bytes);

@@ -179,9 +179,9 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     let map = file.map(3, 3).expect("mapped").expect("mmap works");
     disk.crash(0);
 
-    let living = disk.for_current_process();
-    living.set_latency(Work::Sync, Duration::from_secs(1));
-    living.sync_dir(root).expect("the next process can sync");
+    let current = disk.for_current_process();
+    current.set_latency(Work::Sync, Duration::from_secs(1));
+    current.sync_dir(root).expect("the next process can sync");
     let seen = disk.changes();
     for dead in [&dead, &dead.clone(), &dead.for_current_process()] {
         let results = [
@@ -210,9 +210,9 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     }
     map.publish(3);
     drop((file, map));
-    assert_eq!((living.take_elapsed(), disk.changes()), (Duration::from_secs(1), seen));
-    assert_eq!(read_file(&living.any(), path).expect("there"), b"log");
-    assert_eq!(living.list(root).expect("listed").len(), 1);
+    assert_eq!((current.take_elapsed(), disk.changes()), (Duration::from_secs(1), seen));
+    assert_eq!(read_file(&current.any(), path).expect("there"), b"log");
+    assert_eq!(current.list(root).expect("listed").len(), 1);
 }
 
 #[test]
@@ -262,9 +262,9 @@ fn a_full_disk_refuses_to_allocate_and_changes_nothing() {
 
 #[test]
 fn only_errors_of_exhausted_resources_are_temporary() {
-    let passes = |code: &i32| is_resource_exhausted(&Error::from_raw_os_error(*code));
-    assert!([libc::ENOSPC, libc::EDQUOT, libc::EMFILE, libc::ENFILE].iter().all(passes));
-    assert!(![libc::EIO, libc::EROFS, libc::ENOENT].iter().any(passes));
+    let is_temporary = |code: &i32| is_resource_exhausted(&Error::from_raw_os_error(*code));
+    assert!([libc::ENOSPC, libc::EDQUOT, libc::EMFILE, libc::ENFILE].iter().all(is_temporary));
+    assert!(![libc::EIO, libc::EROFS, libc::ENOENT].iter().any(is_temporary));
 }
 
 /// Returns the resident memory of this process, in bytes.

@@ -7,7 +7,9 @@ use storage::disk::{Disk, MemDisk, OpenMode};
 use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig, OpenError};
 
-use crate::support::{DIR, append, batch, by, flush, mem_disk, open, open_with, opening, read_all};
+use crate::support::{
+    DIR, append, batch, flush, in_epoch, mem_disk, open, open_context, open_with, read_all,
+};
 
 /// A truncation used to leave the segment's age unchanged, even if it removed all records. The next
 /// append then tried to begin a segment whose name was already taken.
@@ -17,7 +19,7 @@ fn a_log_truncated_to_nothing_accepts_appends() {
     let mut log = open(&disk.any(), LogConfig { segment_ms: 1000, ..LogConfig::default() });
     append(&mut log, batch(&[1], 100)).expect("appended");
     log.truncate_to(Offset::ZERO, |_| Ok(())).expect("cut");
-    let mut later = by(0);
+    let mut later = in_epoch(0);
     later.now = TimestampMs(5000);
     log.append_leader(vec![batch(&[1], 100)], later).expect("appended");
     assert_eq!(log.segments().count(), 1);
@@ -25,7 +27,8 @@ fn a_log_truncated_to_nothing_accepts_appends() {
 
 fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Offset, OpenError> {
     let files = OpenFiles::new(disk.any(), Budget::default());
-    let opened = Log::open(&files, Path::new(dir), LogConfig::default(), opening(clean, point));
+    let opened =
+        Log::open(&files, Path::new(dir), LogConfig::default(), open_context(clean, point));
     opened.map(|(log, _)| log.end_offset())
 }
 
@@ -77,8 +80,8 @@ fn a_log_that_starts_over_opens_after_a_power_cut() {
             let has_started = log.truncate_fully_and_start_at(Offset(start), |_| Ok(())).is_ok();
             drop(log);
             disk.crash(seed);
-            let opening = opening(false, Offset(7));
-            let (log, recovery) = open_with(&disk.any(), Path::new(DIR), config, opening);
+            let open_context = open_context(false, Offset(7));
+            let (log, recovery) = open_with(&disk.any(), Path::new(DIR), config, open_context);
             // Only a start below the recovery point lowers it.
             assert!(start < 7 || recovery.lost.is_none(), "cut {cut}, seed {seed}: {recovery:?}");
             if has_started {

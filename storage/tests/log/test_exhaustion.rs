@@ -7,7 +7,9 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::disk::{Disk, Fault, MemDisk};
 use storage::log::{AppendError, Log, LogConfig, SyncError};
 
-use crate::support::{DIR, append, batch, by, delete_before, flush, mem_disk, open, read_all};
+use crate::support::{
+    DIR, append, batch, delete_before, flush, in_epoch, mem_disk, open, read_all,
+};
 
 fn small() -> LogConfig {
     LogConfig { segment_bytes: 1000, segment_ms: 1000, ..LogConfig::default() }
@@ -55,7 +57,7 @@ fn a_flush_without_file_descriptors_can_be_retried() {
         let mut log = written(&disk, small(), 1);
         close_files(&mut log);
         assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "a file needs trimming");
-        log.append_leader(vec![batch(&[9], 200)], by(1)).expect("appended");
+        log.append_leader(vec![batch(&[9], 200)], in_epoch(1)).expect("appended");
         disk.inject(Fault::Open, nth);
         while let Some(task) = log.unflushed() {
             match task.run() {

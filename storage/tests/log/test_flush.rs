@@ -7,7 +7,7 @@ use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::log::LogConfig;
 
 use crate::support::{
-    DIR, append, batch, batch_of, delete_before, flush, mem_disk, open, open_with, opening,
+    DIR, append, batch, batch_of, delete_before, flush, mem_disk, open, open_context, open_with,
     read_all,
 };
 
@@ -34,7 +34,8 @@ fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
         assert_eq!(log.flushed_offset(), Offset(7));
         drop(log);
         disk.crash(seed);
-        let (log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset(7)));
+        let (log, _) =
+            open_with(&disk.any(), Path::new(DIR), config, open_context(false, Offset(7)));
         assert_eq!(read_all(&log, Offset(3)).len(), 4, "after the power cut {seed}");
     }
 }
@@ -63,7 +64,7 @@ fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     flush(&mut log);
     disk.set_capacity(None);
     let end = log.close().expect("closed");
-    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, opening(true, end));
+    let (mut log, _) = open_with(&disk.any(), Path::new(DIR), config, open_context(true, end));
     assert!(append(&mut log, sent(0)).expect("known").duplicate);
 }
 
@@ -80,7 +81,7 @@ fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
         append(&mut log, batch(&[2], 700)).expect("appended to a new segment");
         drop(log);
         let reopen =
-            || open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO)).0;
+            || open_with(&disk.any(), Path::new(DIR), config, open_context(false, Offset::ZERO)).0;
         assert_eq!(reopen().flushed_offset(), Offset(2));
         disk.crash(seed);
         assert_eq!(reopen().end_offset(), Offset(2), "seed {seed}");

@@ -9,10 +9,12 @@ use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::disk::MemDisk;
 use storage::log::{AppendError, Log, LogConfig};
 
-use crate::support::{DIR, append, batch, flush, mem_disk, open, open_with, opening, read_all};
+use crate::support::{
+    DIR, append, batch, flush, mem_disk, open, open_context, open_with, read_all,
+};
 
 /// Builds a batch of `records` records as the leader stores it.
-fn at(base: i64, records: usize) -> Bytes {
+fn batch_at(base: i64, records: usize) -> Bytes {
     let stamp =
         Stamp { base_offset: Offset(base), leader_epoch: LeaderEpoch(3), log_append_time: None };
     batch(&vec![1; records], 100).stamped(stamp).to_batch().into_bytes()
@@ -28,9 +30,9 @@ fn bases(log: &Log) -> Vec<i64> {
 }
 
 fn open_after_a_crash(disk: &MemDisk, config: LogConfig, start: i64) -> Log {
-    let mut opening = opening(false, Offset::ZERO);
-    opening.log_start_offset = Offset(start);
-    open_with(&disk.any(), Path::new(DIR), config, opening).0
+    let mut open_context = open_context(false, Offset::ZERO);
+    open_context.log_start_offset = Offset(start);
+    open_with(&disk.any(), Path::new(DIR), config, open_context).0
 }
 
 /// A log can have gaps even if its topic is no longer compacted, or if the follower never knew that
@@ -41,15 +43,15 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
         let disk = mem_disk();
         let config = LogConfig { segment_bytes, ..LogConfig::default() };
         let mut log = open(&disk.any(), config);
-        let there = [0, 4, 5, 20, 21, 22, 90];
-        for base in there {
-            follow(&mut log, at(base, 1)).expect("appended");
+        let base_offsets = [0, 4, 5, 20, 21, 22, 90];
+        for base in base_offsets {
+            follow(&mut log, batch_at(base, 1)).expect("appended");
         }
         assert_eq!(log.segments().count() > 1, segment_bytes == 600);
         flush(&mut log);
         drop(log);
         disk.crash(1);
-        assert_eq!(bases(&open_after_a_crash(&disk, config, 0)), there);
+        assert_eq!(bases(&open_after_a_crash(&disk, config, 0)), base_offsets);
     }
 }
 
@@ -60,11 +62,14 @@ fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     let disk = mem_disk();
     let mut log = open(&disk.any(), LogConfig::default());
     log.truncate_fully_and_start_at(Offset(5), |_| Ok(())).expect("an empty log");
-    assert!(follow(&mut log, at(0, 5)).is_err(), "it ends before the log begins");
-    assert_eq!(follow(&mut log, at(0, 10)).expect("appended"), Offset(10));
+    assert!(follow(&mut log, batch_at(0, 5)).is_err(), "it ends before the log begins");
+    assert_eq!(follow(&mut log, batch_at(0, 10)).expect("appended"), Offset(10));
     assert_eq!(log.start_offset(), Offset(5));
-    assert!(follow(&mut log, at(9, 10)).is_err(), "only the first batch may begin before the end");
-    follow(&mut log, at(10, 1)).expect("appended");
+    assert!(
+        follow(&mut log, batch_at(9, 10)).is_err(),
+        "only the first batch may begin before the end"
+    );
+    follow(&mut log, batch_at(10, 1)).expect("appended");
     flush(&mut log);
     drop(log);
     disk.crash(1);
@@ -83,8 +88,8 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
         let mut log = open(&disk.any(), config);
         log.truncate_fully_and_start_at(Offset(5), |_| Ok(())).expect("an empty log");
         let early = log.unflushed().expect("the epochs have changed").run().expect("synced");
-        follow(&mut log, at(0, 10)).expect("appended");
-        follow(&mut log, at(10, 10)).expect("appended to a second segment");
+        follow(&mut log, batch_at(0, 10)).expect("appended");
+        follow(&mut log, batch_at(10, 10)).expect("appended to a second segment");
         log.flushed(early);
         flush(&mut log);
         drop(log);
@@ -98,7 +103,7 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
 #[test]
 fn truncation_forgets_an_epoch_without_records() {
     let mut log = open(&mem_disk().any(), LogConfig::default());
-    let end = follow(&mut log, at(0, 2)).expect("appended");
+    let end = follow(&mut log, batch_at(0, 2)).expect("appended");
     log.advance_start(end).expect("all records are deleted");
     assert_eq!(log.latest_epoch(), LeaderEpoch(3));
     assert_eq!(log.truncate_to(end, |_| Ok(())).expect("nothing to remove"), end);
@@ -114,7 +119,7 @@ fn a_batch_far_ahead_gets_its_own_segment() {
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
     let mut log = open(&disk.any(), config);
     for base in [FAR, FAR + 1, 2 * FAR, 2 * FAR + 1] {
-        follow(&mut log, at(base, 1)).expect("appended");
+        follow(&mut log, batch_at(base, 1)).expect("appended");
     }
     let segments = log.segments().map(|segment| segment.base_offset.get());
     assert_eq!(segments.collect::<Vec<_>>(), [FAR, 2 * FAR]);
@@ -130,7 +135,7 @@ fn a_batch_far_ahead_gets_its_own_segment() {
 /// may arrive as zeros.
 #[test]
 fn a_truncated_batch_of_the_leader_is_rejected() {
-    let whole = at(0, 2);
+    let whole = batch_at(0, 2);
     for kept in 0..whole.len() {
         let mut bytes = whole.to_vec();
         bytes[kept..].fill(0);
@@ -141,7 +146,7 @@ fn a_truncated_batch_of_the_leader_is_rejected() {
         }
         match follow(&mut log, bytes.into()) {
             Err(AppendError::Corrupt(_)) | Ok(Offset::ZERO) => {}
-            taken => panic!("with {kept} bytes: {taken:?}"),
+            result => panic!("with {kept} bytes: {result:?}"),
         }
         follow(&mut log, whole.clone()).expect("it is fetched again");
     }

@@ -75,13 +75,15 @@ fn files(disk: &AnyDisk, dir: &Path) -> Files {
 }
 
 /// Like [`files`], but for a real directory.
-fn kept(dir: &Path) -> Files {
+fn real_files(dir: &Path) -> Files {
     let mut files = Files::new();
     for entry in std::fs::read_dir(dir).expect("the fixture") {
         let path = entry.expect("an entry").path();
         let name = PathBuf::from(path.file_name().expect("a name"));
         if path.is_dir() {
-            files.extend(kept(&path).into_iter().map(|(inner, bytes)| (name.join(inner), bytes)))
+            files.extend(
+                real_files(&path).into_iter().map(|(inner, bytes)| (name.join(inner), bytes)),
+            )
         } else {
             drop(files.insert(name, std::fs::read(&path).expect("read")))
         }
@@ -92,7 +94,7 @@ fn kept(dir: &Path) -> Files {
 /// Returns a disk with the fixture as its log dir.
 fn disk() -> MemDisk {
     let disk = MemDisk::new();
-    for (name, bytes) in kept(&fixture()) {
+    for (name, bytes) in real_files(&fixture()) {
         let path = Path::new(DIR).join(name);
         disk.create_dir(path.parent().expect("a directory")).expect("made");
         let file = disk.open(&path, OpenMode::CreateNew).expect("made");
@@ -179,7 +181,7 @@ fn compact(log: &mut Log, to_end: bool) -> Files {
     let disk = log.disk().clone();
     let path = log.dir().to_owned();
     let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-    let rules = CompactionLimits {
+    let compaction_limits = CompactionLimits {
         delete_retention_ms: 1000,
         keeps_expired_from: Offset(i64::MAX),
         segment_bytes: 400,
@@ -188,19 +190,20 @@ fn compact(log: &mut Log, to_end: bool) -> Files {
     };
     let compaction = log.compaction(log.end_offset());
     let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &policy).expect("no fault");
-    let mut then = Files::new();
-    let ended = compaction.run(dirty_range, NOW, rules, ThrottleFn::unlimited(), |swap| {
-        if to_end {
-            // Readers may still need the old files, so these stay for a while.
-            drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));
-            return ControlFlow::Continue(());
-        }
-        swap.commit(&disk, &disk.open_dir(&path).expect("no fault")).expect("no fault");
-        then = files(&disk, &path);
-        ControlFlow::Break(())
-    });
+    let mut files_at_swap = Files::new();
+    let ended =
+        compaction.run(dirty_range, NOW, compaction_limits, ThrottleFn::unlimited(), |swap| {
+            if to_end {
+                // Readers may still need the old files, so these stay for a while.
+                drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));
+                return ControlFlow::Continue(());
+            }
+            swap.commit(&disk, &disk.open_dir(&path).expect("no fault")).expect("no fault");
+            files_at_swap = files(&disk, &path);
+            ControlFlow::Break(())
+        });
     assert_eq!(ended.expect("no fault").is_some(), to_end);
-    then
+    files_at_swap
 }
 
 fn config(topic: &str) -> LogConfig {
@@ -221,24 +224,25 @@ fn written() -> Files {
     for (topic, number) in topics.into_iter().zip(1..) {
         let id = partition(topic);
         let path = dir.create_partition(&id).expect("made");
-        let mut opening = OpenContext {
+        let mut open_context = OpenContext {
             topic_id: Some(TopicId(Uuid::from_u128(number << 64))),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
             log_start_offset: Offset::ZERO,
             now: NOW,
         };
-        let open =
-            |opening| Log::open(&open_files, &path, config(topic), opening).expect("opened").0;
-        let mut log = open(opening);
+        let open = |open_context| {
+            Log::open(&open_files, &path, config(topic), open_context).expect("opened").0
+        };
+        let mut log = open(open_context);
         match topic {
             "codecs" => write_codecs(&mut log),
             "transactions" => write_transactions(&mut log),
             _ => write_keys(&mut log),
         }
-        opening.recovery_point = log.close().expect("closed");
-        opening.clean_shutdown = true;
-        log = open(opening);
+        open_context.recovery_point = log.close().expect("closed");
+        open_context.clean_shutdown = true;
+        log = open(open_context);
         match topic {
             "codecs" => log.advance_start(Offset(1)).expect("within the log"),
             "compacting" => interrupted = compact(&mut log, false),
@@ -289,7 +293,7 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     for subdir in dir.subdirs().expect("listed") {
         let Subdir::Partition(id) = subdir else { panic!("{subdir:?} is not a partition") };
         let offset = |offsets: &Offsets| offsets.get(&id).copied().unwrap_or(Offset::ZERO);
-        let opening = OpenContext {
+        let open_context = OpenContext {
             topic_id: None,
             clean_shutdown: !after_a_crash,
             recovery_point: if after_a_crash { Offset::ZERO } else { offset(recovery) },
@@ -298,7 +302,8 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
         };
         let path = dir.partition_path(&id);
         let topic = id.topic.as_str();
-        let (log, report) = Log::open(&open_files, &path, config(topic), opening).expect("opened");
+        let (log, report) =
+            Log::open(&open_files, &path, config(topic), open_context).expect("opened");
         assert_eq!((report.truncated, report.lost), (None, None), "{id}");
         let topic_id =
             storage::checkpoint::partition_metadata::read(&disk.any(), &path).expect("whole");
@@ -389,7 +394,7 @@ fn this_release_writes_the_same_files_as_the_first_one() {
         files
     };
     let mut found = compare(written());
-    let expected = compare(kept(&fixture()));
+    let expected = compare(real_files(&fixture()));
     for added_later in [
         "compacted-0/00000000000000000024.snapshot",
         "compacted-0/segment-manifest",
@@ -417,7 +422,7 @@ fn write() {
 }
 
 /// Returns the fixture with one byte of a file changed to a value that a later release may write.
-fn later(file: &str, at: u64, byte: u8) -> MemDisk {
+fn disk_with_newer_format(file: &str, at: u64, byte: u8) -> MemDisk {
     let disk = disk();
     let file = disk.open(&Path::new(DIR).join(file), OpenMode::Write).expect("the file exists");
     file.write_at(&[IoSlice::new(&[byte])], at).expect("written");
@@ -427,7 +432,7 @@ fn later(file: &str, at: u64, byte: u8) -> MemDisk {
 #[test]
 fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
     for checkpoint in Checkpoint::ALL {
-        let disk = later(checkpoint.file_name(), 0, b'1');
+        let disk = disk_with_newer_format(checkpoint.file_name(), 0, b'1');
         let refused =
             LogDir::open(&disk.any(), Path::new(DIR), &owner()).expect_err("later").to_string();
         assert!(
@@ -436,7 +441,7 @@ fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
         );
         assert!(files(&disk.any(), Path::new(DIR)).contains_key(Path::new(".kafka_cleanshutdown")));
     }
-    let opening = OpenContext {
+    let open_context = OpenContext {
         topic_id: None,
         clean_shutdown: true,
         recovery_point: Offset::ZERO,
@@ -453,13 +458,13 @@ fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
         [("epoch-checkpoint", 0, b'1'), (".snapshot", 1, 2), (".log", magic_at, 3)]
     {
         for clean_shutdown in [true, false] {
-            let disk = later(&newest(&disk(), suffix), at, byte);
+            let disk = disk_with_newer_format(&newest(&disk(), suffix), at, byte);
             let before = files(&disk.any(), Path::new(DIR));
             let open_files = OpenFiles::new(disk.any(), Budget::default());
             let path = Path::new(DIR).join("transactions-0");
-            let opening = OpenContext { clean_shutdown, ..opening };
-            let refused =
-                Log::open(&open_files, &path, config("transactions"), opening).expect_err("later");
+            let open_context = OpenContext { clean_shutdown, ..open_context };
+            let refused = Log::open(&open_files, &path, config("transactions"), open_context)
+                .expect_err("later");
             assert!(matches!(refused, OpenError::Newer { .. }), "{suffix}: {refused}");
             let logs = |files: Files| {
                 files

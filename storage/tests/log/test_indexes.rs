@@ -7,7 +7,7 @@ use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
 use storage::log::{Log, LogConfig, ReadLimits};
 
 use crate::support::{
-    DIR, ages, all, append, batch, flush, mem_disk, open, open_with, opening, read,
+    DIR, ages, all, append, batch, flush, mem_disk, open, open_context, open_with, read,
 };
 
 fn path(name: &str) -> std::path::PathBuf {
@@ -19,7 +19,7 @@ fn reopen(disk: &MemDisk, mut log: Log, change: impl FnOnce()) -> Log {
     let config = *log.config();
     let end = log.close().expect("closed");
     change();
-    open_with(&disk.any(), Path::new(DIR), config, opening(true, end)).0
+    open_with(&disk.any(), Path::new(DIR), config, open_context(true, end)).0
 }
 
 /// Every index that was ever read used to stay in memory.
@@ -87,7 +87,7 @@ fn the_largest_timestamp_is_found_after_any_stop() {
             index.expect("it was written").sync().expect("synced");
             disk.crash(seed);
         }
-        let log = open_with(&disk.any(), Path::new(DIR), config, opening(is_clean, end)).0;
+        let log = open_with(&disk.any(), Path::new(DIR), config, open_context(is_clean, end)).0;
         let found = log.offset_for_timestamp(TimestampMs(9000)).run().expect("searched");
         assert_eq!(found.map(|found| found.offset), Some(Offset(100)), "seed {seed}");
         assert_eq!(ages(&log), [Some(9000)], "seed {seed}");

@@ -6,7 +6,7 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::disk::AnyDisk;
 use storage::log::{Log, LogConfig};
 
-use crate::support::{batch, by, open_with, opening, read_all};
+use crate::support::{batch, in_epoch, open_context, open_with, read_all};
 
 /// Copies one of the partitions, so that the log may change it.
 fn copy(partition: &str) -> (tempfile::TempDir, PathBuf) {
@@ -23,9 +23,9 @@ fn copy(partition: &str) -> (tempfile::TempDir, PathBuf) {
 }
 
 fn open(dir: &Path, clean: bool, start: i64) -> Log {
-    let mut opening = opening(clean, Offset::ZERO);
-    opening.log_start_offset = Offset(start);
-    let (log, report) = open_with(&AnyDisk::OS, dir, LogConfig::default(), opening);
+    let mut open_context = open_context(clean, Offset::ZERO);
+    open_context.log_start_offset = Offset(start);
+    let (log, report) = open_with(&AnyDisk::OS, dir, LogConfig::default(), open_context);
     assert_eq!(report.truncated, None, "nothing is truncated");
     log
 }
@@ -92,7 +92,7 @@ fn a_log_written_by_kafka_accepts_appends() {
     let first = log.offset_for_timestamp(TimestampMs(0)).run().expect("searched").expect("found");
     assert_eq!(first.offset, Offset(2));
     let appended = log
-        .append_leader(vec![batch(&[i64::MAX / 2], 10)], by(log.latest_epoch().get() + 1))
+        .append_leader(vec![batch(&[i64::MAX / 2], 10)], in_epoch(log.latest_epoch().get() + 1))
         .expect("appended");
     assert_eq!(appended.base_offset, Offset(14));
     log.close().expect("closed");

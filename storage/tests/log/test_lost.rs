@@ -7,7 +7,7 @@ use protocol::ids::Offset;
 use storage::disk::{Disk, DiskFile, MemDisk, OpenMode};
 use storage::log::{LogConfig, Lost, OpenContext};
 
-use crate::support::{DIR, append, batch, mem_disk, open, open_with, opening};
+use crate::support::{DIR, append, batch, mem_disk, open, open_context, open_with};
 
 fn config() -> LogConfig {
     LogConfig { segment_bytes: 1000, ..LogConfig::default() }
@@ -19,7 +19,7 @@ fn segment(base: i64) -> PathBuf {
 
 /// Returns the records missing after `damage`, from a log that starts at `start` and has ten
 /// records in segments of three.
-fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i64)> {
+fn lost_range(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i64)> {
     let disk = mem_disk();
     let mut log = open(&disk.any(), config());
     for time in 0..10 {
@@ -32,15 +32,15 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     }
     let end = log.close().expect("closed");
     damage(&disk);
-    let opening = OpenContext { log_start_offset: Offset(start), ..opening(clean, end) };
-    let (log, report) = open_with(&disk.any(), Path::new(DIR), config(), opening);
+    let open_context = OpenContext { log_start_offset: Offset(start), ..open_context(clean, end) };
+    let (log, report) = open_with(&disk.any(), Path::new(DIR), config(), open_context);
     assert_eq!(report.lost, log.lost());
     // Open the log again, with the values that its checkpoints would now have.
     let recovery_point = log.end_offset();
     let log_start_offset = log.start_offset();
-    let opening = OpenContext { recovery_point, log_start_offset, ..opening };
+    let open_context = OpenContext { recovery_point, log_start_offset, ..open_context };
     drop(log);
-    let again = open_with(&disk.any(), Path::new(DIR), config(), opening).1.lost;
+    let again = open_with(&disk.any(), Path::new(DIR), config(), open_context).1.lost;
     assert_eq!(again, None, "it is reported once");
     report.lost.map(|Lost { from, up_to }| (from.get(), up_to.get()))
 }
@@ -62,14 +62,14 @@ fn missing_records_are_reported() {
                 }
             }
         };
-        assert_eq!(missed(clean, 0, |_| ()), None);
-        assert_eq!(missed(clean, 4, |_| ()), None, "deleted records are not missing");
-        assert_eq!(missed(clean, 0, remove(&[9])), Some((9, 10)));
-        assert_eq!(missed(clean, 0, remove(&[6, 9])), Some((6, 10)));
-        assert_eq!(missed(clean, 0, |disk| cut(disk, 9, size / 2)), Some((9, 10)));
-        assert_eq!(missed(clean, 0, |disk| cut(disk, 9, 0)), Some((9, 10)));
+        assert_eq!(lost_range(clean, 0, |_| ()), None);
+        assert_eq!(lost_range(clean, 4, |_| ()), None, "deleted records are not missing");
+        assert_eq!(lost_range(clean, 0, remove(&[9])), Some((9, 10)));
+        assert_eq!(lost_range(clean, 0, remove(&[6, 9])), Some((6, 10)));
+        assert_eq!(lost_range(clean, 0, |disk| cut(disk, 9, size / 2)), Some((9, 10)));
+        assert_eq!(lost_range(clean, 0, |disk| cut(disk, 9, 0)), Some((9, 10)));
     }
-    assert_eq!(missed(true, 4, remove_first), Some((4, 6)));
+    assert_eq!(lost_range(true, 4, remove_first), Some((4, 6)));
 }
 
 fn remove_first(disk: &MemDisk) {
@@ -87,7 +87,7 @@ fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
         file.write_at(&[std::io::IoSlice::new(&length)], 8).expect("damaged");
         file.sync().expect("synced");
         let (log, _) =
-            open_with(&disk.any(), Path::new(DIR), config(), opening(false, Offset::ZERO));
+            open_with(&disk.any(), Path::new(DIR), config(), open_context(false, Offset::ZERO));
         assert_eq!(log.suspect_from(), Some(Offset::ZERO), "bit {bit}");
         assert!(disk.info(&segment(0).with_extension("damaged")).is_ok(), "bit {bit}");
     }
@@ -98,7 +98,7 @@ fn a_flipped_length_in_the_last_batch_is_not_a_torn_tail() {
 fn an_offset_beyond_the_reach_of_the_indexes_is_damage() {
     for clean in [true, false] {
         let flip = |disk: &MemDisk| disk.corrupt(&segment(9), 2).expect("there");
-        assert_eq!(missed(clean, 0, flip), Some((9, 10)));
+        assert_eq!(lost_range(clean, 0, flip), Some((9, 10)));
     }
 }
 

@@ -10,7 +10,9 @@ use storage::disk::{AnyDisk, MemDisk};
 use storage::log::{AppendError, Log, LogConfig};
 
 use crate::model::Model;
-use crate::support::{DIR, batch, by, delete_before, flush, open_with, opening, start_keeping};
+use crate::support::{
+    DIR, batch, delete_before, flush, in_epoch, open_context, open_with, start_keeping,
+};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -72,7 +74,7 @@ pub(crate) struct Pair {
 
 impl Pair {
     pub(crate) fn new(disk: AnyDisk, dir: &Path, config: LogConfig) -> Self {
-        let log = open_with(&disk, dir, config, opening(false, Offset::ZERO)).0;
+        let log = open_with(&disk, dir, config, open_context(false, Offset::ZERO)).0;
         Self { disk, dir: dir.to_owned(), config, log: Some(log), model: Model::default() }
     }
 
@@ -81,9 +83,9 @@ impl Pair {
     }
 
     fn reopen(&mut self, clean: bool) {
-        let mut opening = opening(clean, Offset(self.model.flushed));
-        opening.log_start_offset = Offset(self.model.start);
-        self.log = Some(open_with(&self.disk, &self.dir, self.config, opening).0);
+        let mut open_context = open_context(clean, Offset(self.model.flushed));
+        open_context.log_start_offset = Offset(self.model.start);
+        self.log = Some(open_with(&self.disk, &self.dir, self.config, open_context).0);
         self.model.flushed = self.model.end();
     }
 
@@ -166,7 +168,7 @@ impl Pair {
             })
             .collect();
         let batches = made.iter().map(|(batch, _)| batch.clone()).collect();
-        match self.log().append_leader(batches, by(epoch)) {
+        match self.log().append_leader(batches, in_epoch(epoch)) {
             Ok(appended) => {
                 self.model.epoch = epoch;
                 assert_eq!(appended.base_offset, Offset(self.model.end()));

@@ -12,7 +12,7 @@ use storage::disk::{Disk, Fault, MemDisk, read_file};
 use storage::log::{Log, LogConfig, LogCopy, RelocateError};
 use uuid::Uuid;
 
-use crate::support::{batch, by, flush, open_with, opening, read_all};
+use crate::support::{batch, flush, in_epoch, open_context, open_with, read_all};
 use crate::test_model::{Pair, Step, config, step};
 use crate::test_txn::written;
 
@@ -97,7 +97,7 @@ proptest! {
 fn log_with_transactions(dir: &LogDir) -> Log {
     let config = LogConfig { segment_bytes: 300, ..LogConfig::default() };
     let path = dir.partition_path(&partition());
-    let mut log = open_with(dir.disk(), &path, config, opening(false, Offset::ZERO)).0;
+    let mut log = open_with(dir.disk(), &path, config, open_context(false, Offset::ZERO)).0;
     for batch in written() {
         flush(&mut log);
         log.append_follower(batch.into_bytes(), TimestampMs(0)).expect("appended");
@@ -129,7 +129,7 @@ fn restart(disk: &MemDisk, recovery_point: Offset) -> Log {
         }
     }
     assert_eq!(paths.len(), 1, "{paths:?}");
-    open_with(&disk.any(), &paths[0], LogConfig::default(), opening(false, recovery_point)).0
+    open_with(&disk.any(), &paths[0], LogConfig::default(), open_context(false, recovery_point)).0
 }
 
 fn try_move(log: &mut Log, [a, b]: &[LogDir; 2]) -> Result<(), RelocateError> {
@@ -212,7 +212,7 @@ fn a_log_stays_in_service_if_its_dir_has_no_free_space_for_the_new_name() {
         log.evict_idle();
     }
     assert_eq!(content(&log), expected);
-    log.append_leader(vec![batch(&[1], 10)], by(100)).expect("appended");
+    log.append_leader(vec![batch(&[1], 10)], in_epoch(100)).expect("appended");
     mover.switch(&mut log).expect("a second attempt succeeds");
 }
 
@@ -224,7 +224,7 @@ fn a_move_keeps_unsynced_records_and_later_appends_go_to_the_new_dir() {
     assert!(!log.is_flushed());
     try_move(&mut log, &dirs).expect("it moves");
     assert!(log.is_flushed());
-    log.append_leader(vec![batch(&[1], 10)], by(100)).expect("appended");
+    log.append_leader(vec![batch(&[1], 10)], in_epoch(100)).expect("appended");
     flush(&mut log);
     let expected = content(&log);
     let end = log.end_offset();

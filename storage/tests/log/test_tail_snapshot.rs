@@ -7,7 +7,7 @@ use protocol::ids::{Offset, TimestampMs};
 use storage::disk::MemDisk;
 use storage::log::{Log, LogConfig, TailSnapshot};
 
-use crate::support::{DIR, append, delete_before, flush, open, open_with, opening, read_all};
+use crate::support::{DIR, append, delete_before, flush, open, open_context, open_with, read_all};
 use crate::test_compact::compact;
 
 fn config() -> LogConfig {
@@ -90,7 +90,8 @@ fn a_tail_snapshot_never_opens_the_successor_of_a_closed_segment() {
     let mut closed = written(&disk);
     closed.close().expect("closed");
     drop(closed);
-    let (mut log, _) = open_with(&disk.any(), DIR.as_ref(), config(), opening(true, Offset(60)));
+    let (mut log, _) =
+        open_with(&disk.any(), DIR.as_ref(), config(), open_context(true, Offset(60)));
     let snapshot = log.tail_snapshot(Offset::ZERO);
     compact(&mut log).expect("no fault").expect("no segment has changed");
     match read_rest(snapshot, 0, 400) {

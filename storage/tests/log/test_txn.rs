@@ -13,7 +13,7 @@ use storage::files::{Budget, OpenFiles};
 use storage::log::{Log, LogConfig, OpenError, SyncError};
 use storage::segment::txn_index::{AbortedTransaction, TxnIndex};
 
-use crate::support::{DIR, flush, mem_disk, open, open_with, opening};
+use crate::support::{DIR, flush, mem_disk, open, open_context, open_with};
 
 fn fixture(name: &str) -> Vec<u8> {
     let subdir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kafka-4.3.1/txn-0");
@@ -76,13 +76,13 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
     for segment_bytes in [1 << 20, 300] {
         let config = LogConfig { segment_bytes, ..LogConfig::default() };
         for cut in 0.. {
-            let mut is_whole = false;
+            let mut has_completed = false;
             for seed in 0..4 {
                 let disk = mem_disk();
                 let mut log = open(&disk.any(), config);
                 disk.cut_power_after(cut);
                 let mut durable = Offset::ZERO;
-                is_whole = written().into_iter().all(|batch| {
+                has_completed = written().into_iter().all(|batch| {
                     let flushed = follow(&mut log, batch)
                         && log.unflushed().is_none_or(|task| {
                             task.run().is_ok_and(|flushed| {
@@ -96,11 +96,11 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
                 drop(log);
                 disk.crash(seed);
                 let (log, _) =
-                    open_with(&disk.any(), Path::new(DIR), config, opening(false, durable));
+                    open_with(&disk.any(), Path::new(DIR), config, open_context(false, durable));
                 assert!(log.end_offset() >= durable);
                 assert_eq!(listed(&disk), expected(log.end_offset()), "cut {cut}, seed {seed}");
             }
-            if is_whole {
+            if has_completed {
                 break;
             }
         }
@@ -125,7 +125,7 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
         disk.kill();
         disk.clear_faults();
         let (mut log, _) =
-            open_with(&disk.any(), Path::new(DIR), config, opening(false, Offset::ZERO));
+            open_with(&disk.any(), Path::new(DIR), config, open_context(false, Offset::ZERO));
         let end = log.close().expect("the disk works");
         drop(log);
         disk.crash(nth);
@@ -143,8 +143,8 @@ fn a_read_error_while_the_log_is_opened_is_not_reported_as_damage() {
         disk.kill();
         disk.inject(Fault::Read, nth);
         let files = OpenFiles::new(disk.any(), Budget::default());
-        let how = opening(false, Offset::ZERO);
-        let opened = Log::open(&files, Path::new(DIR), LogConfig::default(), how);
+        let context = open_context(false, Offset::ZERO);
+        let opened = Log::open(&files, Path::new(DIR), LogConfig::default(), context);
         assert!(!matches!(opened, Err(OpenError::Damaged(_))), "read {nth}");
     }
 }

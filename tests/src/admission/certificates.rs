@@ -12,10 +12,10 @@ use rcgen::{
 use super::Peer;
 
 /// A property of a certificate.
-type Trait = fn(&mut CertificateParams);
+type Property = fn(&mut CertificateParams);
 
 /// Each certificate with its issuer and its properties. An issuer comes before those that it signs.
-const CERTIFICATES: &[(&str, Option<&str>, &[Trait])] = &[
+const CERTIFICATES: &[(&str, Option<&str>, &[Property])] = &[
     ("root", None, &[authority]),
     ("unknown-root", None, &[authority]),
     ("old-root", None, &[authority, expired]),
@@ -101,9 +101,10 @@ pub(super) const NAMELESS: &str = "nameless";
 /// An extended key usage with the purpose `clientAuth`.
 const CLIENT_PURPOSE: &[u8] = &[0x30, 10, 6, 8, 43, 6, 1, 5, 5, 7, 3, 2];
 
-/// A shape of trust. Each list has names of certificates, separated by spaces.
+/// The entries of a truststore, and the clients that it admits. Each list has names of
+/// certificates, separated by spaces.
 #[derive(Debug)]
-pub(super) struct Shape {
+pub(super) struct TrustSetup {
     /// The key entries of the truststore.
     pub(super) keys: &'static str,
     /// The certificate entries of the truststore.
@@ -112,36 +113,39 @@ pub(super) struct Shape {
     pub(super) admitted: &'static str,
 }
 
-impl Shape {
+impl TrustSetup {
     const fn trusting(trusted: &'static str, admitted: &'static str) -> Self {
         Self { keys: "", trusted, admitted }
     }
 }
 
-/// The shapes. The first is that of the general truststore.
-pub(super) static SHAPES: [Shape; 6] = [
-    Shape::trusting(
+/// The trust setups. The first is that of the general truststore.
+pub(super) static TRUST_SETUPS: [TrustSetup; 6] = [
+    TrustSetup::trusting(
         "root",
         "root middle leaf for-clients for-anything netscape-client of-middle of-server-middle \
          of-local-middle Unmapped disordered version-1 policy critical-purpose nameless p-521 \
          ed25519 rsa inside aliased of-policy-middle",
     ),
-    Shape::trusting("middle", "middle of-middle unchained disordered"),
-    Shape::trusting(
+    TrustSetup::trusting("middle", "middle of-middle unchained disordered"),
+    TrustSetup::trusting(
         "leaf self-signed expired for-servers signless",
         "leaf self-signed expired for-servers signless",
     ),
-    Shape::trusting("old-root short-root signless-root", "of-old-root of-long-middle"),
-    Shape::trusting("old-middle signless-middle server-middle", "of-old-middle of-server-middle"),
-    Shape { keys: "leaf self-signed", trusted: "", admitted: "leaf self-signed" },
+    TrustSetup::trusting("old-root short-root signless-root", "of-old-root of-long-middle"),
+    TrustSetup::trusting(
+        "old-middle signless-middle server-middle",
+        "of-old-middle of-server-middle",
+    ),
+    TrustSetup { keys: "leaf self-signed", trusted: "", admitted: "leaf self-signed" },
 ];
 
 /// Creates the keys and certificates, by name.
 pub(super) fn create() -> BTreeMap<&'static str, Peer> {
     let mut peers: BTreeMap<&'static str, Peer> = BTreeMap::new();
-    for &(name, issuer, traits) in CERTIFICATES {
+    for &(name, issuer, properties) in CERTIFICATES {
         let mut peer = Peer::new(name, issuer.map(|issuer| &peers[issuer]), |params| {
-            for add in traits {
+            for add in properties {
                 add(params);
             }
         });

@@ -1,4 +1,4 @@
-//! The matrix of admission: formats of stores × shapes of trust × protocols × general and prefixed
+//! The matrix of admission: formats of stores × trust setups × protocols × general and prefixed
 //! keys × clients' credentials.
 //!
 //! One broker has a listener for each row, and each client connects to each listener. The expectations
@@ -13,7 +13,7 @@ mod store;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use certificates::{MAPPING_RULES, NAMELESS, SHAPES, Shape, UNMAPPED};
+use certificates::{MAPPING_RULES, NAMELESS, TRUST_SETUPS, TrustSetup, UNMAPPED};
 pub use peer::Peer;
 use probe::Probe;
 pub use store::Store;
@@ -33,14 +33,14 @@ pub struct Matrix {
     rows: Vec<Row>,
 }
 
-/// A listener. The general keys require a certificate, and trust the first shape.
+/// A listener. The general keys require a certificate, and use the first trust setup.
 #[derive(Debug)]
 struct Row {
     address: SocketAddr,
     protocol: &'static str,
     /// Its own `ssl.client.auth`, if it has one.
     client_auth: Option<&'static str>,
-    shape: &'static Shape,
+    trust: &'static TrustSetup,
     /// The format of its own truststore, if it has one.
     format: Option<&'static str>,
 }
@@ -49,22 +49,22 @@ impl Matrix {
     /// Creates the certificates, and chooses the ports.
     pub fn generate() -> Self {
         let mut rows = Vec::new();
-        let mut add = |protocol, client_auth, shape, format| {
+        let mut add = |protocol, client_auth, trust, format| {
             let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
-            rows.push(Row { address, protocol, client_auth, shape, format });
+            rows.push(Row { address, protocol, client_auth, trust, format });
         };
         for protocol in ["SSL", "SASL_SSL"] {
             for client_auth in [None, Some("none"), Some("requested"), Some("required")] {
-                add(protocol, client_auth, &SHAPES[0], None);
+                add(protocol, client_auth, &TRUST_SETUPS[0], None);
             }
         }
-        for shape in &SHAPES {
+        for trust in &TRUST_SETUPS {
             for format in ["PEM", "JKS", "PKCS12"] {
-                if format != "PEM" || shape.keys.is_empty() {
-                    add("SSL", None, shape, Some(format));
+                if format != "PEM" || trust.keys.is_empty() {
+                    add("SSL", None, trust, Some(format));
                 }
             }
-            add("SASL_SSL", Some("required"), shape, Some("JKS"));
+            add("SASL_SSL", Some("required"), trust, Some("JKS"));
         }
         let peers = certificates::create();
         Self { broker: peers["root"].sign("broker"), peers, rows }
@@ -72,7 +72,7 @@ impl Matrix {
 
     /// Adds the listeners to the settings of a broker.
     pub fn configure(&self, properties: &mut Properties) {
-        let truststore = self.broker.write("general", self.store(&SHAPES[0]).pem());
+        let truststore = self.broker.write("general", self.store(&TRUST_SETUPS[0]).pem());
         properties
             .set("num.network.threads", "1")
             .set("connection.failed.authentication.delay.ms", "0")
@@ -131,7 +131,7 @@ impl Matrix {
             keys.push(("plain.sasl.jaas.config", format!("{MODULE} user_ada=\"{PASSWORD}\";")));
         }
         let Some(format) = row.format else { return keys };
-        let store = self.store(row.shape);
+        let store = self.store(row.trust);
         let content = match format {
             "PEM" => store.pem(),
             "JKS" => store.jks(),
@@ -146,11 +146,11 @@ impl Matrix {
         keys
     }
 
-    fn store(&self, shape: &Shape) -> Store<'_> {
+    fn store(&self, trust: &TrustSetup) -> Store<'_> {
         let peers = |names: &str| -> Vec<&Peer> {
             names.split_whitespace().map(|name| &self.peers[name]).collect()
         };
-        Store { keys: peers(shape.keys), trusted: peers(shape.trusted) }
+        Store { keys: peers(trust.keys), trusted: peers(trust.trusted) }
     }
 }
 
@@ -168,12 +168,12 @@ impl Row {
             (mode, None) => mode == "requested",
             // With a login, the certificate does not determine the principal.
             (_, Some(UNMAPPED | NAMELESS)) if !self.uses_sasl() => false,
-            (_, Some(name)) => self.shape.admitted.split_whitespace().any(|one| one == name),
+            (_, Some(name)) => self.trust.admitted.split_whitespace().any(|one| one == name),
         }
     }
 
     fn columns(&self) -> String {
-        let Self { protocol, shape: Shape { keys, trusted, .. }, .. } = self;
+        let Self { protocol, trust: TrustSetup { keys, trusted, .. }, .. } = self;
         let client_auth = self.client_auth.unwrap_or("-");
         let format = self.format.unwrap_or("general");
         format!("{protocol:8} {client_auth:9} {format:7} keys [{keys}], certificates [{trusted}]")

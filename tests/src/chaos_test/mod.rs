@@ -25,9 +25,9 @@ pub const FAILOVER_MAX: Duration = Duration::from_secs(20);
 pub const HEALED_MAX: Duration = Duration::from_secs(60);
 /// The time that the broker needs to answer all requests that were already replicated when a fault
 /// began.
-const ANSWERED: Duration = Duration::from_millis(500);
+const IN_FLIGHT_MAX: Duration = Duration::from_millis(500);
 /// The number of acknowledged records that proves that clients have resumed.
-const MORE: usize = 100;
+const RESUMED_RECORDS: usize = 100;
 
 /// The clients' topic. Broker 1 leads all partitions at first.
 const TOPIC: &str = "trial";
@@ -61,8 +61,8 @@ impl ChaosTest {
     pub fn begin_with(change: fn(Host, &mut Properties)) -> Self {
         let lab = Lab::start(3, change).expect("a lab");
         let mut endurance = Endurance::on(lab.bootstrap(), TOPIC).expect("the client");
-        let rows = "1:2:3,1:3:2,1:2:3";
-        let created = lab.run_cli(&["topic", "create", TOPIC, "--replica-assignment", rows]);
+        let assignment = "1:2:3,1:3:2,1:2:3";
+        let created = lab.run_cli(&["topic", "create", TOPIC, "--replica-assignment", assignment]);
         assert_eq!(created.code, Some(0), "{created:?}");
         endurance = endurance.under_power_cuts();
         let shipping = lab.clients.run(|| endurance.ship()).expect("the client starts");
@@ -75,8 +75,8 @@ impl ChaosTest {
     /// Returns how long it took.
     pub fn resume(&mut self, within: Duration) -> Duration {
         let began = wait::now();
-        wait::pause(ANSWERED);
-        let more = self.endurance.await_more_within(within, MORE, &mut self.shipping);
+        wait::pause(IN_FLIGHT_MAX);
+        let more = self.endurance.await_more_within(within, RESUMED_RECORDS, &mut self.shipping);
         more.unwrap_or_else(|late| panic!("the clients made no progress: {late:#}"));
         began.elapsed()
     }

@@ -120,7 +120,7 @@ fn begin(fault: Fault, victim: Host, lab: &mut Lab) {
 fn end(fault: Fault, victim: Host, lab: &mut Lab) {
     let ended = match fault {
         Fault::Nothing => Ok(()),
-        Fault::Killed => machine(lab, victim).restart_alone(),
+        Fault::Killed => machine(lab, victim).restart_without_waiting(),
         Fault::Frozen => {
             machine(lab, victim).thaw();
             Ok(())
@@ -128,7 +128,7 @@ fn end(fault: Fault, victim: Host, lab: &mut Lab) {
         Fault::WithoutPower => {
             let Lab { machines, network, .. } = lab;
             let machine = &mut machines[usize::from(victim.0) - 1];
-            machine.power_on(network).and_then(|()| machine.restart_alone())
+            machine.power_on(network).and_then(|()| machine.restart_without_waiting())
         }
         Fault::FullDisk => machine(lab, victim).disk.free_space(),
         Fault::HangingDisk => machine(lab, victim).disk.resume(),

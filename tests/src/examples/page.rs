@@ -37,12 +37,12 @@ pub struct Example {
 /// workspace.
 pub fn pages() -> Result<Vec<PathBuf>> {
     let mut pages = vec![PathBuf::from("README.md")];
-    let mut folders = vec![PathBuf::from("docs")];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(workspace().join(&folder)).context("list the documentation")? {
-            let path = folder.join(entry?.file_name());
+    let mut dirs = vec![PathBuf::from("docs")];
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(workspace().join(&dir)).context("list the documentation")? {
+            let path = dir.join(entry?.file_name());
             if workspace().join(&path).is_dir() {
-                folders.push(path);
+                dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "md") {
                 pages.push(path);
             }
@@ -57,21 +57,21 @@ pub fn page(path: &Path) -> Result<Vec<Example>> {
     let text = fs::read_to_string(workspace().join(path))?;
     let mut lines = text.lines().enumerate();
     let mut examples = Vec::new();
-    let mut words = Vec::new();
+    let mut directives = Vec::new();
     while let Some((at, line)) = lines.next() {
         if let Some(language) = line.strip_prefix("```") {
             let inside = lines.by_ref().map(|(_, line)| line).take_while(|line| *line != "```");
             let text: String = inside.map(|line| format!("{line}\n")).collect();
             let place = format!("{}:{}", path.display(), at + 1);
             let (handling, prints) =
-                handling(language, &words).with_context(|| format!("example at {place}"))?;
+                handling(language, &directives).with_context(|| format!("example at {place}"))?;
             let language = language.to_owned();
             examples.push(Example { place, language, text, handling, prints });
-            words.clear();
-        } else if let Some(word) = comment(line) {
-            words.push(word);
+            directives.clear();
+        } else if let Some(directive) = comment(line) {
+            directives.push(directive);
         } else if !line.trim().is_empty() {
-            words.clear();
+            directives.clear();
         }
     }
     Ok(examples)
@@ -81,17 +81,19 @@ fn comment(line: &str) -> Option<&str> {
     line.trim().strip_prefix("<!--")?.strip_suffix("-->").map(str::trim)
 }
 
-fn handling(language: &str, words: &[&str]) -> Result<(Handling, Vec<String>)> {
-    let behind = |mark: &str| words.iter().find_map(|word| word.strip_prefix(mark)).map(str::trim);
-    let prints = words.iter().filter_map(|word| word.strip_prefix("prints:"));
+fn handling(language: &str, directives: &[&str]) -> Result<(Handling, Vec<String>)> {
+    let argument_of = |prefix: &str| {
+        directives.iter().find_map(|directive| directive.strip_prefix(prefix)).map(str::trim)
+    };
+    let prints = directives.iter().filter_map(|directive| directive.strip_prefix("prints:"));
     let prints = prints.map(|text| text.trim().to_owned()).collect();
-    let handling = if let Some(how) = behind("run:") {
+    let handling = if let Some(how) = argument_of("run:") {
         Handling::Runs(how.to_owned())
-    } else if let Some(how) = behind("run slow:") {
+    } else if let Some(how) = argument_of("run slow:") {
         Handling::RunsSlowly(how.to_owned())
-    } else if let Some(name) = behind("step:") {
+    } else if let Some(name) = argument_of("step:") {
         Handling::Step(name.to_owned())
-    } else if let Some(why) = behind("not run:") {
+    } else if let Some(why) = argument_of("not run:") {
         Handling::NotRun(why.to_owned())
     } else {
         match language {

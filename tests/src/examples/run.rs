@@ -34,29 +34,33 @@ impl Runner {
     }
 
     /// Runs an example with the arguments of its `run:` comment, and checks its output.
-    pub fn run(&self, example: &Example, how: &str) -> Result<()> {
-        let printed =
-            self.output(example, how).with_context(|| format!("{} ({how})", example.place))?;
+    pub fn run(&self, example: &Example, run_arguments: &str) -> Result<()> {
+        let printed = self
+            .output(example, run_arguments)
+            .with_context(|| format!("{} ({run_arguments})", example.place))?;
         for text in &example.prints {
             let place = &example.place;
-            ensure!(printed.contains(text), "{place} ({how}) does not print {text:?}:\n{printed}");
+            ensure!(
+                printed.contains(text),
+                "{place} ({run_arguments}) does not print {text:?}:\n{printed}"
+            );
         }
         Ok(())
     }
 
-    fn output(&self, example: &Example, how: &str) -> Result<String> {
-        let mut words = how.split_whitespace();
+    fn output(&self, example: &Example, run_arguments: &str) -> Result<String> {
+        let mut words = run_arguments.split_whitespace();
         let kind = words.next().unwrap_or_default();
-        let with: Vec<&str> = words.collect();
-        let text = self.addressed(&example.text);
+        let arguments: Vec<&str> = words.collect();
+        let text = self.with_broker_address(&example.text);
         let mut command = match kind {
             "shell" => self.shell(&text, &[])?,
             "kcat" => self.kcat(&text)?,
-            "python" => self.python(&text, &with)?,
-            "node" => self.node(&text, &with)?,
-            "java" => self.java(&text, &with)?,
-            "go" => self.go(&text, with.first().context("no peer is named")?)?,
-            "rust" => self.rust(&text, with.first().context("no peer is named")?)?,
+            "python" => self.python(&text, &arguments)?,
+            "node" => self.node(&text, &arguments)?,
+            "java" => self.java(&text, &arguments)?,
+            "go" => self.go(&text, arguments.first().context("no peer is named")?)?,
+            "rust" => self.rust(&text, arguments.first().context("no peer is named")?)?,
             "check-config" => self.check_config(&text)?,
             other => bail!("unknown way to run an example: {other}"),
         };
@@ -64,7 +68,7 @@ impl Runner {
     }
 
     /// Replaces the documented broker address with that of the broker under test.
-    fn addressed(&self, text: &str) -> String {
+    fn with_broker_address(&self, text: &str) -> String {
         let address = self.broker.to_string();
         text.replace("localhost:9092", &address).replace("127.0.0.1:9092", &address)
     }
@@ -152,15 +156,15 @@ impl Runner {
     fn rust(&self, text: &str, name: &str) -> Result<Command> {
         let peer = install::always(&format!("rust-{name}"), |dir| {
             let sources = workspace().join("tests/peers").join(name);
-            let here = dir.join("example");
-            fs::create_dir_all(here.join("src"))?;
+            let crate_dir = dir.join("example");
+            fs::create_dir_all(crate_dir.join("src"))?;
             let manifest = fs::read_to_string(sources.join("Cargo.toml"))?;
             let renamed = manifest.replace("name = \"peer\"", "name = \"example\"");
-            fs::write(here.join("Cargo.toml"), renamed)?;
-            fs::copy(sources.join("Cargo.lock"), here.join("Cargo.lock"))?;
-            fs::write(here.join("src/main.rs"), text)?;
+            fs::write(crate_dir.join("Cargo.toml"), renamed)?;
+            fs::copy(sources.join("Cargo.lock"), crate_dir.join("Cargo.lock"))?;
+            fs::write(crate_dir.join("src/main.rs"), text)?;
             let mut cargo = Command::new(env!("CARGO"));
-            cargo.current_dir(here).args(["build", "--quiet", "--locked", "--target-dir"]);
+            cargo.current_dir(crate_dir).args(["build", "--quiet", "--locked", "--target-dir"]);
             run_checked("cargo build", cargo.arg(dir), BUILD_LIMIT).map(drop)
         })?;
         Ok(Command::new(peer.join("debug/example")))

@@ -159,9 +159,9 @@ impl LargeRequest {
 
 impl fmt::Display for LargeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let manner = if self.repeats { " repeated" } else { "" };
+        let repetition = if self.repeats { " repeated" } else { "" };
         let names = if self.has_long_names { " with long names" } else { "" };
-        write!(f, "{:?} {} {}{manner}{names}", self.api, self.version, self.full.join(" and "))
+        write!(f, "{:?} {} {}{repetition}{names}", self.api, self.version, self.full.join(" and "))
     }
 }
 

@@ -161,8 +161,8 @@ impl Tenant {
         }
     }
 
-    /// Cycles through the limits, with and without a waiting fetch. Small requests come in numbers,
-    /// and each abandons some state.
+    /// Cycles through the limits, with and without a waiting fetch. Small requests are sent many at
+    /// a time, and each leaves unused state in the broker.
     fn next_write_only_connection(&mut self, attack: &Attack, index: usize) -> WriteOnlyConnection {
         let limit = LIMITS[index % LIMITS.len()];
         let requests: Vec<_> =

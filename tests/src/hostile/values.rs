@@ -19,7 +19,7 @@ static BATCH: LazyLock<Bytes> = LazyLock::new(|| {
     one_record("t0", 0).topic_data[0].partition_data[0].records.clone().expect("a batch")
 });
 
-/// The place of a value.
+/// The position of a value in a request.
 #[derive(Clone, Copy)]
 pub(super) struct FieldContext<'a> {
     pub(super) api: ApiKey,

@@ -29,7 +29,7 @@ pub struct Packages {
 
 /// A file of a package: mode and owner as `ls` writes them, and the path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Packed {
+pub struct PackagedFile {
     /// The path where it is installed.
     pub path: String,
     /// Mode and owner, such as `-rw-r--r-- root/root`.
@@ -75,7 +75,7 @@ impl Packages {
     }
 
     /// The files of the Debian package, sorted by path.
-    pub fn files(&self) -> Result<Vec<Packed>> {
+    pub fn files(&self) -> Result<Vec<PackagedFile>> {
         let mut dpkg = Command::new("dpkg-deb");
         let listing = run_checked("dpkg-deb", dpkg.arg("--contents").arg(self.deb()?), LIMIT)?;
         let packed = |line: &str| {
@@ -83,10 +83,10 @@ impl Packages {
             let mode = fields.first()?;
             let path = fields.get(5)?;
             let mode = format!("{mode} {}", fields.get(1)?);
-            Some(Packed { path: path.trim_start_matches('.').to_owned(), mode })
+            Some(PackagedFile { path: path.trim_start_matches('.').to_owned(), mode })
         };
         let files = listing.lines().filter(|line| !line.starts_with('d')).filter_map(packed);
-        let mut files: Vec<Packed> = files.collect();
+        let mut files: Vec<PackagedFile> = files.collect();
         files.sort();
         Ok(files)
     }

@@ -82,7 +82,7 @@ impl Carbon {
     }
 
     /// The stored values of this name, empty if there are none.
-    pub fn kept(&self, name: &str) -> Result<Vec<f64>> {
+    pub fn stored_values(&self, name: &str) -> Result<Vec<f64>> {
         let file: PathBuf = self.dir.path().join("whisper").join(name.replace('.', "/"));
         let file = file.with_extension("wsp");
         if !file.exists() {

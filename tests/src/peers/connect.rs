@@ -82,7 +82,7 @@ impl Worker {
 
     /// Restarts the connector's only task if it has failed, as an operator would: Connect gives up
     /// on a task that starts while another worker shuts down.
-    pub fn start_failed(&self, connector: &str) -> Result<()> {
+    pub fn restart_failed_task(&self, connector: &str) -> Result<()> {
         if self.status(connector)?.contains("\"FAILED\"") {
             http::request(
                 self.address,

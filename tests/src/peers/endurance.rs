@@ -64,8 +64,8 @@ impl Endurance {
     }
 
     /// Runs another command of the script, which must succeed.
-    pub fn run(&self, act: &str) -> Result<String> {
-        run_checked(act, &mut self.command(act), LIMIT)
+    pub fn run(&self, subcommand: &str) -> Result<String> {
+        run_checked(subcommand, &mut self.command(subcommand), LIMIT)
     }
 
     /// Starts writing and reading, until [`Endurance::finish`] stops it.
@@ -74,8 +74,12 @@ impl Endurance {
     }
 
     /// Starts a command that runs until [`Endurance::finish`] stops it.
-    pub fn start(&self, act: &str) -> Result<Child> {
-        Child::start(act, &mut self.command(act), &self.dir.path().join(format!("{act}.log")))
+    pub fn start(&self, subcommand: &str) -> Result<Child> {
+        Child::start(
+            subcommand,
+            &mut self.command(subcommand),
+            &self.dir.path().join(format!("{subcommand}.log")),
+        )
     }
 
     /// Like [`Endurance::ship`], with another client, whose program takes the same arguments and
@@ -127,9 +131,9 @@ impl Endurance {
         Ok(())
     }
 
-    fn command(&self, act: &str) -> Command {
+    fn command(&self, subcommand: &str) -> Command {
         let mut python = Command::new("python3");
-        python.arg("-u").arg(commands::sources("python").join("endurance.py")).arg(act);
+        python.arg("-u").arg(commands::sources("python").join("endurance.py")).arg(subcommand);
         python
             .args([&self.bootstrap, &self.topic])
             .arg(self.dir.path())

@@ -101,9 +101,9 @@ fn build(sources: &Path) -> Result<()> {
     let mut configure = Command::new("./configure");
     configure.current_dir(sources).args(CONFIGURE.split(' '));
     run_checked("librdkafka's configure", &mut configure, commands::LIMIT)?;
-    for (folder, target) in BUILT {
+    for (subdir, target) in BUILT {
         let mut make = Command::new("make");
-        make.current_dir(sources.join(folder)).args(["-j2", target]);
+        make.current_dir(sources.join(subdir)).args(["-j2", target]);
         run_checked("make", &mut make, commands::LIMIT)?;
     }
     Ok(())

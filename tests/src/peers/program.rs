@@ -111,11 +111,11 @@ impl Peer {
     }
 
     /// Runs one scenario against a running broker, with the credentials in the environment
-    /// variables `who`, on topics whose names begin with `prefix`. Returns the outcome that the
+    /// variables `credentials`, on topics whose names begin with `prefix`. Returns the outcome that the
     /// peer reports.
     pub fn try_as(
         &self,
-        who: &[(&str, String)],
+        credentials: &[(&str, String)],
         bootstrap: &str,
         prefix: &str,
         scenario: &str,
@@ -123,7 +123,7 @@ impl Peer {
         let dir = TempDir::new().context("a directory for the peer")?;
         let lines = write_lines(dir.path(), FEW_LINES)?;
         let mut command = self.new_command();
-        command.envs(who.iter().map(|(name, value)| (name, value)));
+        command.envs(credentials.iter().map(|(name, value)| (name, value)));
         command.arg(bootstrap).arg(lines).args([prefix, scenario]).current_dir(dir.path());
         let (_, output) = run(&self.name, &mut command, REFUSAL_LIMIT)?;
         let outcome = Report::parse(&output).take(scenario);
@@ -143,8 +143,8 @@ impl Peer {
         command.arg(bootstrap).arg(lines).arg(prefix).args(scenarios);
         let dir = TempDir::new().context("a directory for the peer")?;
         let (_, output) = run(&self.name, command.current_dir(dir.path()), LIMIT)?;
-        let must: Vec<&str> = scenarios.iter().map(String::as_str).collect();
-        Report::parse(&output).check(&must).with_context(|| format!("{}\n{output}", self.name))
+        let required: Vec<&str> = scenarios.iter().map(String::as_str).collect();
+        Report::parse(&output).check(&required).with_context(|| format!("{}\n{output}", self.name))
     }
 
     /// Returns a copy of the command, for a test that runs it more than once.

@@ -17,11 +17,11 @@ const LIMIT: Duration = Duration::from_secs(120);
 
 /// Replacements that shorten the periods after which the rules notice a lagging group, and forget
 /// failed requests.
-const SHORTER: [(&str, &str); 3] =
+const SHORTER_PERIODS: [(&str, &str); 3] =
     [("offset 10m", "offset 5s"), ("[10m]", "[5s]"), ("[2m]", "[5s]")];
 
 /// Alerts that depend on the machine that runs the tests: on its free space and its speed.
-const OF_THE_MACHINE: [&str; 4] =
+const MACHINE_DEPENDENT_ALERTS: [&str; 4] =
     ["SapwoodDiskNearlyFull", "SapwoodDiskFullSoon", "SapwoodFlushSlow", "SapwoodProduceSlow"];
 
 fn root() -> Result<Root> {
@@ -83,7 +83,8 @@ impl Prometheus {
         ensure!(config.code == Some(0), "{config:?}");
         fs::write(dir.path().join("prometheus.yml"), config.out.replace(": 15s", ": 1s"))?;
         let rules = fs::read_to_string(rules_dir().join("sapwood.rules.yml"))?;
-        let rules = SHORTER.iter().fold(rules, |rules, (long, short)| rules.replace(long, short));
+        let rules =
+            SHORTER_PERIODS.iter().fold(rules, |rules, (long, short)| rules.replace(long, short));
         fs::write(dir.path().join("sapwood.rules.yml"), rules)?;
         let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
         let mut command: Command = root()?.command("usr/bin/prometheus");
@@ -129,7 +130,7 @@ impl Prometheus {
         let Ok(seen_at) = wait::until(evidence, LIMIT, seen_at) else {
             panic!("{evidence} has no result: {:?}, {:?}", self.query(evidence), self.alerts());
         };
-        // Silence means something only after the rules have seen the evidence.
+        // The absence of an alert is meaningful only after the rules have evaluated those samples.
         let is_as_expected = || {
             first(&format!("vector(time()) > {seen_at} + 2"))?;
             self.alerts().ok().filter(|alerts| alerts == expected)
@@ -151,7 +152,7 @@ impl Prometheus {
                 names.push(name.to_owned());
             }
         }
-        names.retain(|name| !OF_THE_MACHINE.contains(&name.as_str()));
+        names.retain(|name| !MACHINE_DEPENDENT_ALERTS.contains(&name.as_str()));
         names.sort();
         Ok(names)
     }

@@ -29,18 +29,18 @@ impl Report {
 
     /// Checks that the peer has reported a success for each of these scenarios.
     pub fn check(&self, scenarios: &[&str]) -> Result<()> {
-        let mut faults = Vec::new();
+        let mut failures = Vec::new();
         for &name in scenarios {
             match self.0.get(name) {
                 Some(Ok(())) => {}
-                Some(Err(reason)) => faults.push(format!("{name}: {reason}")),
-                None => faults.push(format!("{name}: not reported")),
+                Some(Err(reason)) => failures.push(format!("{name}: {reason}")),
+                None => failures.push(format!("{name}: not reported")),
             }
         }
-        if faults.is_empty() {
+        if failures.is_empty() {
             Ok(())
         } else {
-            bail!("{} scenarios failed\n  {}", faults.len(), faults.join("\n  "))
+            bail!("{} scenarios failed\n  {}", failures.len(), failures.join("\n  "))
         }
     }
 }

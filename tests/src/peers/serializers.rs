@@ -115,8 +115,8 @@ impl SerializerRun {
         Ok(output.lines().flat_map(serde_json::from_str).filter(Value::is_object).collect())
     }
 
-    /// Lets a writer end after its round, waits for the worker, and returns the objects that it has
-    /// printed.
+    /// Lets a writer end after its current iteration, waits for the worker, and returns the objects
+    /// that it has printed.
     pub fn finish(mut self) -> Result<Vec<Value>> {
         fs::write(self.dir.path().join("stop"), "").context("tell the worker to stop")?;
         self.child.wait(LIMIT)?;

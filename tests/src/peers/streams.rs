@@ -42,12 +42,12 @@ impl Streams {
         self.start("drive", &[&seconds.to_string()], dir)
     }
 
-    fn start(&self, act: &str, arguments: &[&str], dir: &Path) -> Result<Child> {
+    fn start(&self, subcommand: &str, arguments: &[&str], dir: &Path) -> Result<Child> {
         let mut java = Command::new("java");
         java.args(["-Xmx512m", "-XX:+UseSerialGC", "-cp"]);
         java.arg(format!("{}/*", self.jars.display()));
         java.arg(commands::sources("streams").join("Streams.java"));
-        java.args([act, &self.bootstrap]).args(arguments);
-        Child::start(act, &mut java, &dir.join(format!("{act}-{}.log", arguments[0])))
+        java.args([subcommand, &self.bootstrap]).args(arguments);
+        Child::start(subcommand, &mut java, &dir.join(format!("{subcommand}-{}.log", arguments[0])))
     }
 }

@@ -41,8 +41,8 @@ pub use terminal::Terminal;
 /// Keeps the journal from restoring a segment of a killed broker, as if its entries had never
 /// reached the disk.
 pub fn revoke_journal_entries(segment: &std::path::Path) {
-    let folder = segment.parent().expect("a segment is in a directory");
-    for entry in std::fs::read_dir(folder).expect("the partition exists").flatten() {
+    let dir = segment.parent().expect("a segment is in a directory");
+    for entry in std::fs::read_dir(dir).expect("the partition exists").flatten() {
         if storage::journal::LogId::parse(&entry.file_name().to_string_lossy()).is_some() {
             std::fs::remove_file(entry.path()).expect("the directory is writable");
         }

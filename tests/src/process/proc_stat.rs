@@ -34,7 +34,7 @@ pub fn peak_bytes(pid: u32) -> u64 {
 
 /// Resets the peak to the current resident memory, and returns that.
 pub fn forget_peak_bytes(pid: u32) -> u64 {
-    let _as_before =
+    let _best_effort =
         fs::write(PathBuf::from("/proc").join(pid.to_string()).join("clear_refs"), "5");
     peak_bytes(pid)
 }

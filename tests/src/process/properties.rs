@@ -56,14 +56,14 @@ impl Properties {
     /// a plaintext listener, on which tests see that it serves.
     ///
     /// # Panics
-    /// If the file cannot be read, or the node's directory cannot be created next to `folder`.
-    pub fn secured(folder: &Path, host: &str, port: u16) -> Self {
+    /// If the file cannot be read, or the node's directory cannot be created next to `config_dir`.
+    pub fn secured(config_dir: &Path, host: &str, port: u16) -> Self {
         let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
         let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
-        let home = folder.with_file_name(host);
+        let home = config_dir.with_file_name(host);
         fs::create_dir(&home).expect("a directory");
         let mut properties = Self::at(address, 0, &home);
-        let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
+        let lines = fs::read_to_string(config_dir.join(format!("{host}.properties")));
         let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
         for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
             let open = match key {

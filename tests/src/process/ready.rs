@@ -14,7 +14,7 @@ const API_VERSIONS_V0: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0
 
 /// Returns whether the broker at `address` answers.
 pub fn is_serving(address: SocketAddr) -> bool {
-    announced_apis(address).is_ok()
+    advertised_apis(address).is_ok()
 }
 
 /// Waits until the broker at `address` answers.
@@ -23,7 +23,7 @@ pub fn wait_until_serving(address: SocketAddr, limit: Duration) -> Result<(), Ti
 }
 
 /// Asks the broker for the keys of the APIs that it advertises.
-fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
+fn advertised_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(&API_VERSIONS_V0)?;
@@ -36,9 +36,9 @@ fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
     // Key, lowest and highest version.
     (0..u32::from_be_bytes([a, b, c, d]))
         .map(|_| {
-            let mut row = [0; 6];
-            stream.read_exact(&mut row)?;
-            Ok(i16::from_be_bytes([row[0], row[1]]))
+            let mut entry = [0; 6];
+            stream.read_exact(&mut entry)?;
+            Ok(i16::from_be_bytes([entry[0], entry[1]]))
         })
         .collect()
 }

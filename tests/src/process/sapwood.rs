@@ -200,7 +200,7 @@ impl Sapwood {
 
     /// Restarts it on the same directory and port. Kills it first if it still runs.
     pub fn restart(&mut self) -> Result<()> {
-        self.restart_alone()?;
+        self.restart_without_waiting()?;
         self.await_serving()
     }
 
@@ -217,7 +217,7 @@ impl Sapwood {
 
     /// Like [`Sapwood::restart`], but does not wait: a broker that cannot reach a controller never
     /// becomes ready.
-    pub fn restart_alone(&mut self) -> Result<()> {
+    pub fn restart_without_waiting(&mut self) -> Result<()> {
         // The old process must release its ports before the new one binds them.
         self.kill();
         let release = self.release.as_deref();

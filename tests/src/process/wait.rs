@@ -29,8 +29,8 @@ pub fn until<T>(
 ) -> Result<T, TimedOut> {
     let started = now();
     loop {
-        if let Some(fact) = probe() {
-            return Ok(fact);
+        if let Some(value) = probe() {
+            return Ok(value);
         }
         if started.elapsed() > limit {
             return Err(TimedOut { what: what.to_owned(), limit });

@@ -39,7 +39,7 @@ async fn alternate(world: &World, mut pair: [NodeId; 2], steps: u32) -> Result<(
     let admin = Admin::new(world.cluster(ID));
     let new = NewTopic { assignment: vec![pair.to_vec()], ..NewTopic::new(NAME) };
     admin.create_topics(&[new], false).await?;
-    let of = TopicPartition { topic: topic(NAME), partition: PartitionIndex(0) };
+    let topic_partition = TopicPartition { topic: topic(NAME), partition: PartitionIndex(0) };
     let options = ProducerOptions {
         acks: Acks::Leader,
         idempotent: false,
@@ -48,10 +48,12 @@ async fn alternate(world: &World, mut pair: [NodeId; 2], steps: u32) -> Result<(
     };
     let producer = Producer::new(admin.cluster().clone(), options)?;
     for _ in 0..steps {
-        producer.write(Record::new(of.topic.clone(), "unreplicated")).await?;
+        producer.write(Record::new(topic_partition.topic.clone(), "unreplicated")).await?;
         pair.reverse();
-        admin.reassign(&[(of.clone(), pair.to_vec())]).await?;
-        admin.elect_leaders(Election::Preferred, Some(std::slice::from_ref(&of))).await?;
+        admin.reassign(&[(topic_partition.clone(), pair.to_vec())]).await?;
+        admin
+            .elect_leaders(Election::Preferred, Some(std::slice::from_ref(&topic_partition)))
+            .await?;
     }
     Ok(())
 }

@@ -21,10 +21,10 @@ pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     for dir in world.shape.dirs() {
         let starts = read(disk, &dir, Checkpoint::LogStart);
         points.extend(read(disk, &dir, Checkpoint::RecoveryPoint).into_iter().filter(
-            |(of, point)| {
-                starts.get(of) < Some(point)
-                    && !may_end_in_a_gap(of)
-                    && !disk.saved_files(&dir.join(of.to_string())).is_empty()
+            |(topic_partition, point)| {
+                starts.get(topic_partition) < Some(point)
+                    && !may_end_in_a_gap(topic_partition)
+                    && !disk.saved_files(&dir.join(topic_partition.to_string())).is_empty()
             },
         ));
     }
@@ -32,8 +32,8 @@ pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
 }
 
 /// After truncation, a compacted log may have a gap between its last record and its log end offset.
-fn may_end_in_a_gap(of: &TopicPartition) -> bool {
-    of.topic.is_internal() || is_compacted(of)
+fn may_end_in_a_gap(topic_partition: &TopicPartition) -> bool {
+    topic_partition.topic.is_internal() || is_compacted(topic_partition)
 }
 
 fn read(disk: &MemDisk, dir: &Path, checkpoint: Checkpoint) -> Offsets {

@@ -48,10 +48,13 @@ fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
 /// partition has changed three or more times, because the replica may have joined the ISR and left
 /// it again.
 fn has_finished_early(last: &Partition, now: &Partition) -> bool {
-    let is_settled = |of: &Partition, id: &NodeId| {
-        of.replicas.contains(id) && !of.reassignment.adding.contains(id)
+    let is_established_replica = |partition: &Partition, id: &NodeId| {
+        partition.replicas.contains(id) && !partition.reassignment.adding.contains(id)
     };
-    let mut new = now.replicas.iter().filter(|id| is_settled(now, id) && !is_settled(last, id));
+    let mut new = now
+        .replicas
+        .iter()
+        .filter(|id| is_established_replica(now, id) && !is_established_replica(last, id));
     now.partition_epoch - last.partition_epoch < 3
         && new.any(|id| !last.isr.contains(id) && !now.isr.contains(id))
 }

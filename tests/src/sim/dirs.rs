@@ -20,7 +20,7 @@ use super::world::{PORT, World};
 const ADMIN_ID: u32 = 77;
 
 /// The longest time until a leader has removed silent followers from the ISR.
-const FALLING_BEHIND: Duration = Duration::from_secs(10);
+const ISR_SHRINK_MAX: Duration = Duration::from_secs(10);
 
 /// Replaces the victim's machine with one that has empty disks. Returns false and does nothing if
 /// the cluster could not survive that: if a controller was lost before, or if the victim has the
@@ -55,12 +55,12 @@ pub(super) async fn fail(
     fleet: &mut Fleet,
     victim: usize,
     dir: usize,
-    lasts: Duration,
+    duration: Duration,
 ) {
     let disk = fleet.processes[victim].disk.clone();
     let dir = world.shape.dir(dir);
     disk.set_broken(&dir, true);
-    fleet.supervise(Instant::now() + lasts).await;
+    fleet.supervise(Instant::now() + duration).await;
     fleet.processes[victim].die(Crash::Killed);
     world.log_event(Event::UnsyncedLost(world.name));
     disk.set_broken(&dir, false);
@@ -155,7 +155,7 @@ pub(super) async fn lose_last(
         let mut partitions = image.topic(METRICS).into_iter().flat_map(|topic| &topic.partitions);
         partitions.any(|partition| *partition.isr == [id])
     };
-    let limit = Instant::now() + FALLING_BEHIND;
+    let limit = Instant::now() + ISR_SHRINK_MAX;
     while Instant::now() < limit && !leads_alone() {
         fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
     }

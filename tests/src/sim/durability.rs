@@ -76,7 +76,9 @@ struct Watched {
 
 impl Durability {
     pub(super) fn new() -> Self {
-        let partitions = used_partitions(true, true).into_iter().map(|of| (of, Watched::default()));
+        let partitions = used_partitions(true, true)
+            .into_iter()
+            .map(|topic_partition| (topic_partition, Watched::default()));
         let state = State { partitions: partitions.collect(), ..State::default() };
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }
@@ -84,7 +86,7 @@ impl Durability {
     /// Keeps checking the disks. Returns as soon as any guarantee is broken: simulating the
     /// consequences would take a long time and reveal nothing new.
     pub(super) async fn watch(&self, world: &World) {
-        while !world.history.has_broken() {
+        while !world.history.has_violation() {
             let next = Instant::now() + PERIOD;
             while timeout_at(next, self.changed.notified()).await.is_ok() {
                 self.check_replicas(world, false);
@@ -116,8 +118,8 @@ impl Durability {
     pub(super) fn adopt(&self, other: &Self) {
         let mut state = self.state.lock();
         let other = other.state.lock();
-        for (of, Watched { guaranteed, .. }) in &other.partitions {
-            let Some(watched) = state.partitions.get_mut(of) else { continue };
+        for (topic_partition, Watched { guaranteed, .. }) in &other.partitions {
+            let Some(watched) = state.partitions.get_mut(topic_partition) else { continue };
             if watched.guaranteed.records.len() < guaranteed.records.len() {
                 watched.guaranteed.records.clone_from(&guaranteed.records);
                 watched.complete.clear();
@@ -141,8 +143,8 @@ impl Durability {
             }
             let first_commit = |position: (&TopicPartition, &Offset)| {
                 watched.logs.ever().find_map(|(at, fact)| match fact {
-                    Fact::Commit { group: by, of, offset }
-                        if (of, offset) == position && by == group =>
+                    Fact::Commit { group: by, topic_partition, offset }
+                        if (topic_partition, offset) == position && by == group =>
                     {
                         Some(*at)
                     }
@@ -191,8 +193,8 @@ impl Durability {
     pub(super) fn allow_replica_loss(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let image = world.metadata.image();
         let mut state = self.state.lock();
-        // This check does not follow topics into the trash, and the tenant is about to bring one
-        // back.
+        // A reassignment in flight may leave a single replica. A topic that is about to be
+        // undeleted is in the trash, which this check does not cover.
         if state.is_reducing_replicas || state.is_undeleting {
             return false;
         }
@@ -201,23 +203,23 @@ impl Durability {
         let mut led = Vec::new();
         for topic in image.topics().iter().filter(|one| only.is_none_or(|name| name == &*one.name))
         {
-            for (partition, held) in topic.numbered() {
-                let of = TopicPartition { topic: topic.name.clone(), partition };
+            for (partition, metadata) in topic.numbered() {
+                let topic_partition = TopicPartition { topic: topic.name.clone(), partition };
                 // A leader may be proposing to shrink the ISR to itself. The other replicas then
                 // become ineligible, although they have every record.
-                if held.leader == Some(id) {
-                    led.push(of.clone());
+                if metadata.leader == Some(id) {
+                    led.push(topic_partition.clone());
                 }
                 let is_complete = |other: &NodeId| *other != id && !exempt.contains_key(other);
-                if held.replicas.contains(&id)
-                    && !electable_replicas(held).any(|(one, _)| is_complete(&one))
+                if metadata.replicas.contains(&id)
+                    && !electable_replicas(metadata).any(|(one, _)| is_complete(&one))
                 {
-                    last.push((of, held));
+                    last.push((topic_partition, metadata));
                 }
                 // The controller may already have decided to remove the old replicas of a
                 // reassignment.
-                let Reassignment { removing, .. } = &held.reassignment;
-                let mut target = held.replicas.iter().filter(|one| !removing.contains(one));
+                let Reassignment { removing, .. } = &metadata.reassignment;
+                let mut target = metadata.replicas.iter().filter(|one| !removing.contains(one));
                 if !removing.is_empty()
                     && target.clone().any(|one| *one == id)
                     && !target.any(is_complete)
@@ -226,20 +228,21 @@ impl Durability {
                 }
             }
         }
-        if last.iter().any(|(of, _)| &*of.topic != METRICS) {
+        if last.iter().any(|(topic_partition, _)| &*topic_partition.topic != METRICS) {
             return false;
         }
         at_risk.extend(led);
-        for (of, held) in last {
-            restarted.insert(of.clone());
-            at_risk.insert(of.clone());
+        for (topic_partition, metadata) in last {
+            restarted.insert(topic_partition.clone());
+            at_risk.insert(topic_partition.clone());
             let Watched { guaranteed, logs, complete, .. } =
-                partitions.entry(of.clone()).or_default();
+                partitions.entry(topic_partition.clone()).or_default();
             // The operator may cancel the reassignment that adds a replica.
             let stays =
-                |other: &&NodeId| **other != id && !held.reassignment.adding.contains(other);
-            let others = held.replicas.iter().filter(stays);
-            let kept = others.map(|other| guaranteed.kept_by(logs.read(world, *other, &of).0));
+                |other: &&NodeId| **other != id && !metadata.reassignment.adding.contains(other);
+            let others = metadata.replicas.iter().filter(stays);
+            let kept = others
+                .map(|other| guaranteed.kept_by(logs.read(world, *other, &topic_partition).0));
             guaranteed.records = kept.max_by_key(BTreeMap::len).unwrap_or_default();
             complete.clear();
         }
@@ -254,7 +257,7 @@ impl Durability {
         self.state.lock().is_reducing_replicas = is_reducing_replicas;
     }
 
-    /// Keeps faults from destroying replicas while a deleted topic is to return.
+    /// Keeps faults from destroying replicas while a topic is being deleted and undeleted.
     pub(super) fn set_undeleting(&self, is_undeleting: bool) {
         self.state.lock().is_undeleting = is_undeleting;
     }
@@ -275,9 +278,9 @@ impl Durability {
         let image = world.metadata.image();
         let mut state = self.state.lock();
         let found = state.find_violation(world, &image, all);
-        let found = found.or_else(|| all.then(|| state.false_checkpoint(world)).flatten());
+        let found = found.or_else(|| all.then(|| state.invalid_recovery_point(world)).flatten());
         let found = found.or_else(|| state.is_quiescent.then(|| out_of_sync(&image)).flatten());
-        if let Some(found) = found.filter(|_| !world.history.has_broken()) {
+        if let Some(found) = found.filter(|_| !world.history.has_violation()) {
             world.record_violation(format!("{}: {found}", world.name));
         }
     }
@@ -290,14 +293,14 @@ impl fmt::Debug for Durability {
 }
 
 impl State {
-    fn false_checkpoint(&mut self, world: &World) -> Option<String> {
+    fn invalid_recovery_point(&mut self, world: &World) -> Option<String> {
         let mut brokers = world.shape.brokers().into_iter();
         brokers.find_map(|id| {
-            recovery_points(world, id).into_iter().find_map(|(of, point)| {
+            recovery_points(world, id).into_iter().find_map(|(topic_partition, point)| {
                 let end =
-                    self.partitions.get_mut(&of)?.logs.read(world, id, &of).0.flushed_end()?;
+                    self.partitions.get_mut(&topic_partition)?.logs.read(world, id, &topic_partition).0.flushed_end()?;
                 (point > end).then(|| {
-                    format!("broker {id} has {of} up to {end}, but its recovery point is {point}")
+                    format!("broker {id} has {topic_partition} up to {end}, but its recovery point is {point}")
                 })
             })
         })
@@ -309,16 +312,28 @@ impl State {
             broker.is_none_or(|broker| broker.fenced || broker.epoch <= *epoch)
         });
         let mut ended = Vec::new();
-        for (of, Watched { guaranteed, logs, complete, last_seen }) in &mut self.partitions {
-            let Some(partition) = image.partition(&of.topic, of.partition) else { continue };
-            if let Some(rule) =
-                broken_rule((&world.shape, image), &of.topic, last_seen.as_ref(), partition)
-            {
-                return Some(format!("{of} {rule}: {partition:?}"));
+        for (topic_partition, Watched { guaranteed, logs, complete, last_seen }) in
+            &mut self.partitions
+        {
+            let Some(partition) =
+                image.partition(&topic_partition.topic, topic_partition.partition)
+            else {
+                continue;
+            };
+            if let Some(rule) = broken_rule(
+                (&world.shape, image),
+                &topic_partition.topic,
+                last_seen.as_ref(),
+                partition,
+            ) {
+                return Some(format!("{topic_partition} {rule}: {partition:?}"));
             }
             if last_seen.as_ref() != Some(&**partition) {
                 *last_seen = Some(Partition::clone(partition));
-                world.log_event(Event::Note(format!("{}: {of} is {partition:?}", world.name)));
+                world.log_event(Event::Note(format!(
+                    "{}: {topic_partition} is {partition:?}",
+                    world.name
+                )));
             }
             let electable =
                 || electable_replicas(partition).filter(|(id, _)| !self.exempt.contains_key(id));
@@ -328,22 +343,22 @@ impl State {
                 if !is_new && !all {
                     continue;
                 }
-                let (log, has_changed) = logs.read(world, id, of);
+                let (log, has_changed) = logs.read(world, id, topic_partition);
                 if !is_new && !has_changed {
                     continue;
                 }
                 guaranteed.expire(world.history.now());
-                if let Some(missing) = guaranteed.missing_in(log, of) {
+                if let Some(missing) = guaranteed.missing_in(log, topic_partition) {
                     return Some(format!(
-                        "broker {id} is {membership}, but its disk lacks {missing} of {of}: {partition:?}"
+                        "broker {id} is {membership}, but its disk lacks {missing} of {topic_partition}: {partition:?}"
                     ));
                 }
                 ended.extend(markers(log));
             }
         }
         let mut has_new = false;
-        for (of, producer, started) in ended {
-            let watched = self.partitions.entry(of).or_default();
+        for (topic_partition, producer, started) in ended {
+            let watched = self.partitions.entry(topic_partition).or_default();
             if watched.guaranteed.markers.entry(producer).or_default().insert(started) {
                 watched.complete.clear();
                 has_new = true;

@@ -256,13 +256,13 @@ const KINDS: &[Kind] = &[
     }),
 ];
 
-/// Draws a duration of less than `most` milliseconds.
-fn millis(rng: &mut SmallRng, most: u64) -> Duration {
-    Duration::from_millis(rng.random_range(0..most))
+/// Draws a duration of less than `max_ms` milliseconds.
+fn millis(rng: &mut SmallRng, max_ms: u64) -> Duration {
+    Duration::from_millis(rng.random_range(0..max_ms))
 }
 
-fn one_of<T: Copy>(rng: &mut SmallRng, these: &[T]) -> T {
-    *these.choose(rng).expect("not empty")
+fn one_of<T: Copy>(rng: &mut SmallRng, choices: &[T]) -> T {
+    *choices.choose(rng).expect("not empty")
 }
 
 /// The maximum number of fault kinds in one run. With few kinds, each occurs more often, and some

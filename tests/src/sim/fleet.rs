@@ -40,11 +40,11 @@ impl Fleet {
     /// Lets the nodes run until the deadline. Restarts those that exit, as a supervisor would.
     pub(super) async fn supervise(&mut self, until: Instant) {
         loop {
-            let giving_up = self.processes.iter().map(|process| Box::pin(process.gives_up()));
+            let exits = self.processes.iter().map(|process| Box::pin(process.exited()));
             let number = tokio::select! {
                 biased;
                 () = sleep_until(until) => return,
-                ((), number, _) = select_all(giving_up) => number,
+                ((), number, _) = select_all(exits) => number,
             };
             self.processes[number].die(Crash::Killed);
             sleep(RESTART_DELAY).await;

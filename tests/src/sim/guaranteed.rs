@@ -39,8 +39,10 @@ impl Guaranteed {
     /// Requires an acknowledged record, unless a client has asked to delete it since it was sent.
     /// The acknowledgement of a retry can arrive long after those of later records.
     pub(super) fn require(&mut self, offset: Offset, guarantee: Guarantee) {
-        let is_released =
-            self.releases.iter().any(|(asked, start)| guarantee.sent <= *asked && offset < *start);
+        let is_released = self
+            .releases
+            .iter()
+            .any(|(requested_at, start)| guarantee.sent <= *requested_at && offset < *start);
         if !is_released {
             self.records.insert(offset, guarantee);
         }
@@ -54,14 +56,18 @@ impl Guaranteed {
     }
 
     /// Describes the first guaranteed record, commit or marker that is missing from a replica.
-    pub(super) fn missing_in(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
-        let record = self.missing_record(log, of);
+    pub(super) fn missing_in(
+        &self,
+        log: &SavedLog,
+        topic_partition: &TopicPartition,
+    ) -> Option<String> {
+        let record = self.missing_record(log, topic_partition);
         record.or_else(|| self.missing_commit(log)).or_else(|| self.missing_marker(log))
     }
 
-    fn missing_record(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
+    fn missing_record(&self, log: &SavedLog, topic_partition: &TopicPartition) -> Option<String> {
         let held = log.written();
-        let is_compacted = is_compacted(of);
+        let is_compacted = is_compacted(topic_partition);
         let has = |offset: Offset, record_id: RecordId| {
             if is_compacted {
                 held.range(offset..).any(|(_, later)| later.key() == record_id.key())
@@ -117,13 +123,19 @@ pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, Timest
         match now.state {
             State::Preparing(_) => drop(prepared.insert(producer, (at, now))),
             State::Complete(_) => {
-                let Some((_, was)) = prepared.remove(&producer).filter(|(then, _)| *then < at)
+                let Some((_, prepared_transaction)) =
+                    prepared.remove(&producer).filter(|(prepared_at, _)| *prepared_at < at)
                 else {
                     continue;
                 };
                 // Compaction removes the markers of internal topics.
-                let kept = was.partitions.iter().filter(|of| !of.topic.is_internal());
-                markers.extend(kept.map(|of| (of.clone(), producer, was.started)));
+                let kept = prepared_transaction
+                    .partitions
+                    .iter()
+                    .filter(|topic_partition| !topic_partition.topic.is_internal());
+                markers.extend(kept.map(|topic_partition| {
+                    (topic_partition.clone(), producer, prepared_transaction.started)
+                }));
             }
             State::Empty | State::Ongoing => {}
         }
@@ -135,7 +147,7 @@ pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, Timest
 mod tests {
     use super::*;
 
-    const ASKED: Duration = Duration::from_secs(10);
+    const REQUESTED_AT: Duration = Duration::from_secs(10);
     const EARLIER: Duration = Duration::from_secs(9);
     const LATER: Duration = Duration::from_secs(11);
 
@@ -150,24 +162,28 @@ mod tests {
 
     #[test]
     fn a_deletion_releases_the_same_records_whenever_they_are_acknowledged() {
-        for prompt in 0..=4 {
+        for acknowledged_early in 0..=4 {
             let mut guaranteed = Guaranteed::default();
-            for offset in 0..prompt {
+            for offset in 0..acknowledged_early {
                 acknowledge(&mut guaranteed, offset, EARLIER);
             }
-            guaranteed.release(Offset(2), ASKED);
+            guaranteed.release(Offset(2), REQUESTED_AT);
             guaranteed.release(Offset(1), LATER);
-            for offset in prompt..4 {
+            for offset in acknowledged_early..4 {
                 acknowledge(&mut guaranteed, offset, EARLIER);
             }
-            assert_eq!(required(&guaranteed), [2, 3], "{prompt} were acknowledged before it");
+            assert_eq!(
+                required(&guaranteed),
+                [2, 3],
+                "{acknowledged_early} were acknowledged before it"
+            );
         }
     }
 
     #[test]
     fn a_deletion_releases_no_record_that_is_sent_after_it() {
         let mut guaranteed = Guaranteed::default();
-        guaranteed.release(Offset(2), ASKED);
+        guaranteed.release(Offset(2), REQUESTED_AT);
         acknowledge(&mut guaranteed, 0, LATER);
         assert_eq!(required(&guaranteed), [0]);
     }

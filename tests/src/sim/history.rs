@@ -148,7 +148,7 @@ impl fmt::Display for Timed {
 pub(super) struct History {
     began: Instant,
     events: Arc<Mutex<Vec<Timed>>>,
-    has_broken: Arc<AtomicBool>,
+    has_violation: Arc<AtomicBool>,
 }
 
 impl History {
@@ -156,7 +156,7 @@ impl History {
     pub(super) fn begin() -> Self {
         let began = Instant::now();
         super::log::begin(began);
-        Self { began, events: Arc::default(), has_broken: Arc::default() }
+        Self { began, events: Arc::default(), has_violation: Arc::default() }
     }
 
     /// Returns the virtual time since the run began.
@@ -165,13 +165,13 @@ impl History {
     }
 
     /// Returns whether a violation has been recorded.
-    pub(super) fn has_broken(&self) -> bool {
-        self.has_broken.load(Ordering::Relaxed)
+    pub(super) fn has_violation(&self) -> bool {
+        self.has_violation.load(Ordering::Relaxed)
     }
 
     pub(super) fn log_event(&self, event: Event) {
         if matches!(event, Event::Violation(_)) {
-            self.has_broken.store(true, Ordering::Relaxed);
+            self.has_violation.store(true, Ordering::Relaxed);
         }
         self.events.lock().push(Timed { at: self.now(), event });
     }

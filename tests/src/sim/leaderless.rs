@@ -9,15 +9,15 @@ use protocol::ids::NodeId;
 pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {
-        let Some(then) = before.topics().by_id(topic.id) else { continue };
-        for ((index, partition), then) in topic.numbered().zip(&then.partitions) {
+        let Some(earlier) = before.topics().by_id(topic.id) else { continue };
+        for ((index, partition), earlier) in topic.numbered().zip(&earlier.partitions) {
             // An operator may have removed the replica since, and added it again.
             let is_kept = |id: &NodeId| {
                 partition.replicas.contains(id) && !partition.reassignment.adding.contains(id)
             };
-            let incarnations = |id: &&NodeId| is_kept(id) && now.brokers().is_active(**id);
+            let is_live_replica = |id: &&NodeId| is_kept(id) && now.brokers().is_active(**id);
             if partition.leader.is_none()
-                && let Some(id) = then.leader.iter().find(incarnations)
+                && let Some(id) = earlier.leader.iter().find(is_live_replica)
             {
                 found.push(format!(
                     "{}-{index} has no leader, but broker {id} is alive and has every record: {partition:?}",

@@ -165,19 +165,19 @@ impl Network {
     /// listeners.
     pub(super) fn refuse(&self, host: &str) -> Vec<StreamListener> {
         let mut state = self.0.lock();
-        let there = state.listeners.extract_if(.., |at, _| at.host == host);
-        there.map(|(_, listener)| listener).collect()
+        let of_host = state.listeners.extract_if(.., |at, _| at.host == host);
+        of_host.map(|(_, listener)| listener).collect()
     }
 
     /// Cuts this fraction of all connections, or of one host's connections, even in the middle of a
     /// frame. Returns the number of cut connections.
-    pub(super) fn cut(&self, of: Option<&str>, share: f64) -> usize {
+    pub(super) fn cut(&self, only_host: Option<&str>, fraction: f64) -> usize {
         let mut state = self.0.lock();
         let links = std::mem::take(&mut state.links);
         let live = links.into_iter().filter(|link| !link.task.is_finished());
         let (cut, kept): (Vec<_>, Vec<_>) = live.partition(|link| {
             let is_affected = |host| link.routes.iter().any(|route| route.from == host);
-            of.is_none_or(is_affected) && state.rng.random_bool(share)
+            only_host.is_none_or(is_affected) && state.rng.random_bool(fraction)
         });
         for link in cut.iter() {
             link.task.abort();
@@ -187,12 +187,12 @@ impl Network {
     }
 
     /// Stalls this fraction of all connections, each in one direction. Returns their number.
-    pub(super) fn stall(&self, share: f64, lasts: Duration) -> usize {
+    pub(super) fn stall(&self, fraction: f64, duration: Duration) -> usize {
         let State { links, rng, .. } = &mut *self.0.lock();
         let mut count = 0;
         for link in links.iter().filter(|link| !link.task.is_finished()) {
-            if rng.random_bool(share) {
-                *link.routes[rng.random_range(0..2)].stalled.lock() = Instant::now() + lasts;
+            if rng.random_bool(fraction) {
+                *link.routes[rng.random_range(0..2)].stalled.lock() = Instant::now() + duration;
                 count += 1;
             }
         }
@@ -274,9 +274,9 @@ impl Network {
         Duration::from_millis(state.rng.random_range(0..=longest))
     }
 
-    fn open(&self, flows: &HostNetwork, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
+    fn open(&self, host: &HostNetwork, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
         let mut state = self.0.lock();
-        if state.ended.get(&flows.from).copied().unwrap_or(0) != flows.incarnation {
+        if state.ended.get(&host.from).copied().unwrap_or(0) != host.incarnation {
             return Err(io::Error::other("this process has ended"));
         }
         state.opened = state.opened.wrapping_add(1);
@@ -288,7 +288,7 @@ impl Network {
         };
         listener.accept(broker, from);
         let seeds = [(); 2].map(|()| state.rng.random());
-        let link = tokio::spawn(carry(self.clone(), routes.clone(), near, far, seeds));
+        let link = tokio::spawn(forward_both_ways(self.clone(), routes.clone(), near, far, seeds));
         state.links.push(Link { routes, task: link.abort_handle() });
         Ok(Stream::new(client))
     }
@@ -310,28 +310,28 @@ pub(super) struct HostNetwork {
 
 impl Connector for HostNetwork {
     fn connect(&self, to: &Address) -> BoxFuture<'static, io::Result<Stream>> {
-        let flows = self.clone();
+        let host = self.clone();
         let to = to.clone();
         async move {
-            tokio::time::sleep(flows.network.delay()).await;
+            tokio::time::sleep(host.network.delay()).await;
             // A handshake needs both directions.
-            let routes = Route::both(&flows.from, &to);
+            let routes = Route::both(&host.from, &to);
             for route in &routes {
-                flows.network.await_route(route, 0).await;
-                if flows.network.is_refused(route) {
+                host.network.await_route(route, 0).await;
+                if host.network.is_refused(route) {
                     return Err(io::ErrorKind::ConnectionRefused.into());
                 }
             }
-            flows.network.open(&flows, &to, routes)
+            host.network.open(&host, &to, routes)
         }
         .boxed()
     }
 }
 
 /// Carries bytes in both directions until both ends are closed.
-async fn carry(
+async fn forward_both_ways(
     network: Network,
-    [there, back]: [Route; 2],
+    [outbound, back]: [Route; 2],
     near: DuplexStream,
     far: DuplexStream,
     seeds: [u64; 2],
@@ -339,12 +339,12 @@ async fn carry(
     let (near_out, near_in) = tokio::io::split(near);
     let (far_out, far_in) = tokio::io::split(far);
     tokio::join!(
-        pass(&network, &there, near_out, far_in, seeds[0]),
-        pass(&network, &back, far_out, near_in, seeds[1])
+        forward(&network, &outbound, near_out, far_in, seeds[0]),
+        forward(&network, &back, far_out, near_in, seeds[1])
     );
 }
 
-async fn pass(
+async fn forward(
     network: &Network,
     route: &Route,
     mut from: ReadHalf<DuplexStream>,
@@ -356,8 +356,8 @@ async fn pass(
     let latency_max = u64::try_from(network.0.lock().latency_max.as_millis()).expect("fits a u64");
     loop {
         // Sometimes a frame arrives in several chunks.
-        let most = if rng.random_ratio(1, 16) { rng.random_range(1..64) } else { PIPE_BYTES };
-        let Ok(count @ 1..) = from.read(&mut buffer[..most]).await else { break };
+        let bytes_max = if rng.random_ratio(1, 16) { rng.random_range(1..64) } else { PIPE_BYTES };
+        let Ok(count @ 1..) = from.read(&mut buffer[..bytes_max]).await else { break };
         let delay = rng.random_range(0..=latency_max);
         if delay > 0 {
             tokio::time::sleep(Duration::from_millis(delay)).await;

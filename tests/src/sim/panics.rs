@@ -14,17 +14,17 @@ thread_local! {
 pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (Option<T>, Vec<String>) {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
-        let usual = panic::take_hook();
+        let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             let is_recorded = PANICS.with_borrow_mut(|panics| {
                 panics.as_mut().map(|panics| panics.push(info.to_string())).is_some()
             });
             if !is_recorded {
-                usual(info);
+                default_hook(info);
             }
         }));
     });
     PANICS.set(Some(Vec::new()));
-    let done = panic::catch_unwind(AssertUnwindSafe(work)).ok();
-    (done, PANICS.take().unwrap_or_default())
+    let result = panic::catch_unwind(AssertUnwindSafe(work)).ok();
+    (result, PANICS.take().unwrap_or_default())
 }

@@ -195,9 +195,9 @@ impl Process {
     }
 
     /// Returns a seed for one purpose in the current process.
-    fn seed(&self, what: u64) -> u64 {
+    fn seed(&self, purpose: u64) -> u64 {
         let node = u64::try_from(self.id.get() - 1).expect("node ids start at 1");
-        self.world.seed_of(self.incarnations + what + 10_000 * node)
+        self.world.seed_of(self.incarnations + purpose + 10_000 * node)
     }
 
     fn settings(&self) -> Settings {
@@ -275,11 +275,11 @@ impl Process {
     }
 
     /// Waits until the broker exits by itself.
-    pub(super) async fn gives_up(&self) {
+    pub(super) async fn exited(&self) {
         match &self.running {
             Some(node) => {
-                let why = node.failed().await;
-                self.world.log_event(Event::Note(format!("{} gives up: {why}", self.host)));
+                let reason = node.failed().await;
+                self.world.log_event(Event::Note(format!("{} gives up: {reason}", self.host)));
             }
             None => std::future::pending().await,
         }
@@ -344,7 +344,7 @@ impl Process {
         {
             let incarnation = number + 1;
             // Tasks that still wait for a response or for a disk end after their own timeouts.
-            let forgotten = async {
+            let freed = async {
                 while context.upgrade().is_some() {
                     sleep(RESTART_DELAY).await;
                 }
@@ -352,7 +352,7 @@ impl Process {
             if timeout(TIMEOUT, end).await.is_err() {
                 self.world
                     .record_violation(format!("process {incarnation} of a broker never ends"));
-            } else if timeout(TIMEOUT, forgotten).await.is_err() {
+            } else if timeout(TIMEOUT, freed).await.is_err() {
                 self.world.record_violation(format!(
                     "process {incarnation} of a broker does not free its memory"
                 ));

@@ -45,15 +45,17 @@ impl Queue {
 
     /// Waits until the group has finished all records, and checks how it did that.
     pub(super) async fn finish(&self, world: &World, admin: &Admin, logs: &Logs) {
-        let log = |of: &TopicPartition| logs.get(of).map_or(&[][..], Vec::as_slice);
+        let log = |topic_partition: &TopicPartition| {
+            logs.get(topic_partition).map_or(&[][..], Vec::as_slice)
+        };
         // A start offset from before a power cut may lie beyond records that the leader has not
         // looked at yet.
         let drained = async {
             loop {
                 let starts = admin.share_offsets(WORKERS).await.unwrap_or_default();
-                let is_done = |of: TopicPartition| {
-                    log(&of).last().is_none_or(|last| {
-                        starts.get(&of).is_some_and(|it| {
+                let is_done = |topic_partition: TopicPartition| {
+                    log(&topic_partition).last().is_none_or(|last| {
+                        starts.get(&topic_partition).is_some_and(|it| {
                             it.start > Some(last.offset)
                                 && it.leader_epoch >= Some(last.leader_epoch.get())
                         })
@@ -80,10 +82,10 @@ impl Queue {
         .await;
         let dead_letters =
             dead_letters.into_iter().flatten().flat_map(|(_, records)| records).collect::<Vec<_>>();
-        let broken = events(EVENTS).filter_map(|of| {
-            self.model.violation(log(&of), &dead_letters, self.plan.has_key_order)
+        let violations = events(EVENTS).filter_map(|topic_partition| {
+            self.model.violation(log(&topic_partition), &dead_letters, self.plan.has_key_order)
         });
-        for what in broken {
+        for what in violations {
             world.record_violation(what);
         }
     }

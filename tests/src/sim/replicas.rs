@@ -20,7 +20,7 @@ use super::world::World;
 
 /// The time limit for records to be synced. A disk that was slow may still be busy with its last
 /// sync.
-const SYNCING: Duration = Duration::from_secs(20);
+const SYNC_MAX: Duration = Duration::from_secs(20);
 
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
@@ -29,22 +29,24 @@ type Log = BTreeMap<Offset, Bytes>;
 /// violation on timeout.
 pub(super) async fn converge(world: &World, admin: &Admin, max_wait: Duration) {
     let limit = Instant::now() + max_wait;
-    while let Err(why) = compare_all(world, admin).await {
+    while let Err(reason) = compare_all(world, admin).await {
         if Instant::now() >= limit {
-            return world.record_violation(format!("the replicas do not converge: {why}"));
+            return world.record_violation(format!("the replicas do not converge: {reason}"));
         }
         sleep(Duration::from_millis(500)).await;
     }
 }
 
 async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
-    let wanted = events(EVENTS).map(|of| (of, OffsetAt::End)).collect();
+    let wanted = events(EVENTS).map(|topic_partition| (topic_partition, OffsetAt::End)).collect();
     let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
-    for (of, visible) in listed.map_err(|error| error.to_string())? {
+    for (topic_partition, visible) in listed.map_err(|error| error.to_string())? {
         let visible = visible.map_err(|error| error.to_string())?.offset;
-        let end = compare(world, &of)?;
+        let end = compare(world, &topic_partition)?;
         if visible != Some(end) {
-            return Err(format!("{of} ends at {end}, but its high watermark is {visible:?}"));
+            return Err(format!(
+                "{topic_partition} ends at {end}, but its high watermark is {visible:?}"
+            ));
         }
     }
     out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
@@ -53,23 +55,24 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
 /// Waits until every replica has synced all its records, including those that no request has waited
 /// for. Reports a violation on timeout.
 pub(super) async fn sync(world: &World) {
-    let limit = Instant::now() + SYNCING;
-    while let Some(why) = unsynced(world) {
+    let limit = Instant::now() + SYNC_MAX;
+    while let Some(reason) = unsynced(world) {
         if Instant::now() >= limit {
-            return world.record_violation(why);
+            return world.record_violation(reason);
         }
         sleep(Duration::from_millis(300)).await;
     }
 }
 
 fn unsynced(world: &World) -> Option<String> {
-    used_partitions(true, true).iter().find_map(|of| {
+    used_partitions(true, true).iter().find_map(|topic_partition| {
         let mut saved = SavedLogs::default();
         let mut brokers = world.shape.brokers().into_iter();
         let id = brokers.find(|id| {
-            end(read(world, *id, of)) > saved.read(world, *id, of).0.end().unwrap_or_default()
+            end(read(world, *id, topic_partition))
+                > saved.read(world, *id, topic_partition).0.end().unwrap_or_default()
         })?;
-        Some(format!("broker {id} does not sync the last records of {of}"))
+        Some(format!("broker {id} does not sync the last records of {topic_partition}"))
     })
 }
 
@@ -87,24 +90,30 @@ pub(super) fn out_of_sync(image: &Image) -> Option<String> {
 
 /// Returns the log end offset of a partition if all its replicas are identical. The partition must
 /// not be compacted.
-fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
+fn compare(world: &World, topic_partition: &TopicPartition) -> Result<Offset, String> {
     let image = world.metadata.image();
-    let partition = image.partition(&of.topic, of.partition).ok_or("the topic does not exist")?;
-    let mut logs = partition.replicas.iter().map(|id| (id, read(world, *id, of)));
+    let partition = image
+        .partition(&topic_partition.topic, topic_partition.partition)
+        .ok_or("the topic does not exist")?;
+    let mut logs = partition.replicas.iter().map(|id| (id, read(world, *id, topic_partition)));
     let (first, known) = logs.next().expect("a partition has a replica");
     for (id, log) in logs {
         if let Some(offset) = difference(&known, &log) {
-            return Err(format!("{of}@{offset} differs between brokers {first} and {id}"));
+            return Err(format!(
+                "{topic_partition}@{offset} differs between brokers {first} and {id}"
+            ));
         }
     }
     Ok(end(known))
 }
 
 /// Describes the batches of a partition, to help debug a run in which a transaction went wrong.
-pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
+pub(super) fn describe(world: &World, topic_partition: &TopicPartition) -> String {
     let image = world.metadata.image();
-    let leader = image.partition(&of.topic, of.partition).and_then(|partition| partition.leader);
-    let log = leader.map(|id| read(world, id, of)).unwrap_or_default();
+    let leader = image
+        .partition(&topic_partition.topic, topic_partition.partition)
+        .and_then(|partition| partition.leader);
+    let log = leader.map(|id| read(world, id, topic_partition)).unwrap_or_default();
     let all = log.into_values().flat_map(|batch| batches(batch).map_while(Result::ok));
     let each = all.map(|batch| {
         let header = batch.header();
@@ -115,12 +124,12 @@ pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
             header.base_offset, header.producer_id, header.producer_epoch
         )
     });
-    format!("{of} has {}", each.collect::<Vec<_>>().join(", "))
+    format!("{topic_partition} has {}", each.collect::<Vec<_>>().join(", "))
 }
 
 /// Returns the log end offset of the longest replica, including unsynced records.
-pub(super) fn longest(world: &World, of: &TopicPartition) -> Offset {
-    let ends = world.shape.brokers().into_iter().map(|id| end(read(world, id, of)));
+pub(super) fn longest(world: &World, topic_partition: &TopicPartition) -> Offset {
+    let ends = world.shape.brokers().into_iter().map(|id| end(read(world, id, topic_partition)));
     ends.max().unwrap_or_default()
 }
 
@@ -129,9 +138,9 @@ fn end(log: Log) -> Offset {
     last.map_or(Offset::ZERO, |batch| batch.header().next_offset())
 }
 
-pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
+pub(super) fn read(world: &World, id: NodeId, topic_partition: &TopicPartition) -> Log {
     let disk = world.disk(id);
-    let name = format!("{}-{}", of.topic, of.partition.get());
+    let name = format!("{}-{}", topic_partition.topic, topic_partition.partition.get());
     let subdirs = world.shape.dirs().map(|dir| dir.join(&name));
     let segments = subdirs.flat_map(|subdir| {
         let entries = disk.list(&subdir).unwrap_or_default().into_iter();
@@ -147,14 +156,14 @@ pub(super) fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {
 /// Returns the first offset at which two logs differ. One may start later than the other.
 fn difference(one: &Log, other: &Log) -> Option<Offset> {
     let begin = |log: &Log| log.keys().next().copied();
-    let both = begin(one).max(begin(other)).unwrap_or(Offset::ZERO);
-    let mut one = one.range(both..);
-    let mut other = other.range(both..);
+    let common_start = begin(one).max(begin(other)).unwrap_or(Offset::ZERO);
+    let mut one = one.range(common_start..);
+    let mut other = other.range(common_start..);
     loop {
         match (one.next(), other.next()) {
             (None, None) => return None,
-            (mine, theirs) if mine == theirs => {}
-            (mine, theirs) => return mine.or(theirs).map(|(offset, _)| *offset),
+            (left, right) if left == right => {}
+            (left, right) => return left.or(right).map(|(offset, _)| *offset),
         }
     }
 }

@@ -23,7 +23,7 @@ pub(super) enum Fact {
     /// An offset that a group has committed.
     Commit {
         group: String,
-        of: TopicPartition,
+        topic_partition: TopicPartition,
         offset: Offset,
     },
     /// A state of a transaction.
@@ -66,12 +66,12 @@ impl SavedLogs {
         &mut self,
         world: &World,
         id: NodeId,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
     ) -> (&SavedLog, bool) {
         let log = self.replicas.entry(id).or_default();
         let mut before = std::mem::take(&mut log.0);
         let mut has_changed = false;
-        let files = world.saved_files(id, of);
+        let files = world.saved_files(id, topic_partition);
         let mut entries = Vec::new();
         for log in files.iter().filter_map(|(name, _)| LogId::parse(name)) {
             for dir in world.shape.dirs() {
@@ -92,8 +92,9 @@ impl SavedLogs {
                     && own.iter().map(|(it, _)| it).eq(&known.replayed)
             });
             has_changed |= same.is_none();
-            let segment =
-                same.unwrap_or_else(|| Segment::read(base, saved, &own, of, &mut self.batches));
+            let segment = same.unwrap_or_else(|| {
+                Segment::read(base, saved, &own, topic_partition, &mut self.batches)
+            });
             log.0.insert(name, segment);
         }
         (log, has_changed || !before.is_empty())
@@ -110,7 +111,7 @@ impl Segment {
         base: Offset,
         saved: Saved,
         entries: &[&(Extent, Bytes)],
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         known: &mut Batches,
     ) -> Self {
         let mut bytes = saved.to_bytes();
@@ -140,7 +141,9 @@ impl Segment {
                 flushed_end = end;
             }
             let decoded = known.entry((header.base_offset, header.crc));
-            whole.push(Arc::clone(decoded.or_insert_with(|| Arc::new(records(&batch, of)))));
+            whole.push(Arc::clone(
+                decoded.or_insert_with(|| Arc::new(records(&batch, topic_partition))),
+            ));
         }
         let replayed = entries.iter().map(|(extent, _)| *extent).collect();
         Self { saved, replayed, batches: whole, end, flushed_end }
@@ -173,14 +176,16 @@ impl SavedLog {
     }
 }
 
-fn records(batch: &RecordBatch, of: &TopicPartition) -> Records {
+fn records(batch: &RecordBatch, topic_partition: &TopicPartition) -> Records {
     let header = batch.header();
     if header.is_control() {
         return vec![(header.base_offset, Fact::Marker(header.producer_id))];
     }
     let records = batch.records().into_iter().flatten().map_while(Result::ok);
     records
-        .map(|one| (one.offset, fact(&of.topic, one.key, one.value).unwrap_or(Fact::Other)))
+        .map(|one| {
+            (one.offset, fact(&topic_partition.topic, one.key, one.value).unwrap_or(Fact::Other))
+        })
         .collect()
 }
 
@@ -188,8 +193,12 @@ fn fact(topic: &str, key: Option<Bytes>, value: Option<Bytes>) -> Option<Fact> {
     match topic {
         TopicName::CONSUMER_OFFSETS => match group::Record::decode(key?, value).ok()? {
             Some(group::Record::Offset { group, topic, partition, value }) => {
-                let of = TopicPartition { topic, partition };
-                Some(Fact::Commit { group: group.to_string(), of, offset: value?.offset })
+                let topic_partition = TopicPartition { topic, partition };
+                Some(Fact::Commit {
+                    group: group.to_string(),
+                    topic_partition,
+                    offset: value?.offset,
+                })
             }
             _ => None,
         },

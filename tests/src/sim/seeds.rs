@@ -10,22 +10,22 @@ use super::{Outcome, Scale, run, write_log};
 /// calling test.
 pub fn check_seeds(
     test: &str,
-    usual: &std::ops::Range<u64>,
+    default_seeds: &std::ops::Range<u64>,
     scale: Scale,
 ) -> Option<BTreeMap<&'static str, u32>> {
-    let seeds = seeds(usual);
+    let seeds = seeds(default_seeds);
     if let Ok(filter) = std::env::var("SAPWOOD_LOG") {
         write_log(&filter);
     }
-    let is_alone = seeds.end == seeds.start + 1;
+    let is_only_seed = seeds.end == seeds.start + 1;
     let outcomes = run_all(seeds.clone(), scale);
-    let broken: Vec<_> = outcomes.iter().filter(|run| !run.violations.is_empty()).collect();
+    let failed: Vec<_> = outcomes.iter().filter(|run| !run.violations.is_empty()).collect();
     let reports: Vec<String> =
-        broken.iter().map(|outcome| report(outcome, (test, scale), is_alone)).collect();
+        failed.iter().map(|outcome| report(outcome, (test, scale), is_only_seed)).collect();
     assert!(
-        broken.is_empty(),
+        failed.is_empty(),
         "{} of {} runs violated a guarantee:\n{}",
-        broken.len(),
+        failed.len(),
         outcomes.len(),
         reports.concat()
     );
@@ -35,7 +35,7 @@ pub fn check_seeds(
         *fault_counts.entry(kind).or_default() += count;
     }
     println!("{fault_counts:?}");
-    (seeds == *usual).then_some(fault_counts)
+    (seeds == *default_seeds).then_some(fault_counts)
 }
 
 /// Checks that two runs of a seed are identical.
@@ -56,8 +56,8 @@ fn reports() -> u64 {
 }
 
 /// The selected seeds: one, a range, or the default ones.
-fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
-    let Ok(text) = std::env::var("SAPWOOD_SEEDS") else { return usual.clone() };
+fn seeds(default_seeds: &std::ops::Range<u64>) -> std::ops::Range<u64> {
+    let Ok(text) = std::env::var("SAPWOOD_SEEDS") else { return default_seeds.clone() };
     let number =
         |text: &str| text.parse::<u64>().expect("SAPWOOD_SEEDS must be a number or a range a..b");
     match text.split_once("..") {
@@ -69,18 +69,18 @@ fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
 /// Runs the seeds on all processors, until a few have violated a guarantee.
 fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
     let next = AtomicU64::new(seeds.start);
-    let broken = AtomicU64::new(0);
+    let failed = AtomicU64::new(0);
     let reports = reports();
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let share = || {
+    let worker = || {
         let take = || {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            let is_enough = broken.load(Ordering::Relaxed) >= reports;
+            let is_enough = failed.load(Ordering::Relaxed) >= reports;
             (seed < seeds.end && !is_enough).then_some(seed)
         };
         let count_failure = |outcome: &Outcome| {
             if let Some(first) = outcome.violations.first() {
-                broken.fetch_add(1, Ordering::Relaxed);
+                failed.fetch_add(1, Ordering::Relaxed);
                 // With `--nocapture`, a long search prints each failure as soon as it is found.
                 println!("seed {}: {first}", outcome.seed);
             }
@@ -97,18 +97,18 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
         outcomes.inspect(count_failure).map(drop_events).collect::<Vec<_>>()
     };
     std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(share)).collect();
+        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
         threads.into_iter().flat_map(|thread| thread.join().expect("no run panics")).collect()
     })
 }
 
 /// Returns the report of a failed run. If this was the only seed that ran, the report lists all
 /// events.
-fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_alone: bool) -> String {
+fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_only_seed: bool) -> String {
     let is_short = matches!(scale, Scale::Alone | Scale::Cluster | Scale::Replicas);
     let executable = if is_short { "sim" } else { "scenarios" };
     let mut text = String::new();
-    if is_alone {
+    if is_only_seed {
         for event in outcome.events.iter() {
             text.push_str(&format!("{event}\n"));
         }

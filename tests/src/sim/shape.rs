@@ -99,9 +99,9 @@ impl Shape {
         self.ids(Role::is_controller)
     }
 
-    fn ids(&self, does: impl Fn(Role) -> bool) -> Vec<NodeId> {
+    fn ids(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<NodeId> {
         let nodes = (1..).map(NodeId).zip(&self.roles);
-        nodes.filter(|(_, role)| does(**role)).map(|(id, _)| id).collect()
+        nodes.filter(|(_, role)| is_wanted(**role)).map(|(id, _)| id).collect()
     }
 
     /// Returns the number of initial replicas of a partition.

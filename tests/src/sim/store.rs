@@ -28,7 +28,7 @@ const SLOW_LATENCY_MAX: Duration = Duration::from_secs(3);
 const DISTANT_LATENCY: Duration = Duration::from_millis(100);
 /// The longest time between the failure of a request and its effect.
 const LATENESS_MAX: Duration = Duration::from_secs(10);
-/// The time that a broker waits for a store that is away.
+/// The time that a broker waits for a store that does not respond.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 type Objects = BTreeMap<String, Bytes>;
@@ -93,7 +93,7 @@ struct Closed {
     /// The number of requests that it lets through first.
     spared: u32,
     /// The number of requests that have reached it.
-    met: u32,
+    arrived: u32,
 }
 
 /// A fault of the store.
@@ -115,8 +115,8 @@ pub(super) enum StoreFault {
     Late,
     /// No request gets a response.
     Away,
-    /// The bucket seems to have no backups and refuses all else, like a folder whose file system is
-    /// not mounted.
+    /// The bucket seems to have no backups and refuses all else, like a directory whose file system
+    /// is not mounted.
     Unmounted,
 }
 
@@ -163,9 +163,9 @@ impl Bucket {
     }
 
     /// Begins a fault, which replaces the current one.
-    pub(super) fn fail(&self, fault: StoreFault, lasts: Duration) {
-        self.history.log_event(Event::Note(format!("the store: {fault:?} for {lasts:.1?}")));
-        self.state.lock().fault = Some((fault, Instant::now() + lasts));
+    pub(super) fn fail(&self, fault: StoreFault, duration: Duration) {
+        self.history.log_event(Event::Note(format!("the store: {fault:?} for {duration:.1?}")));
+        self.state.lock().fault = Some((fault, Instant::now() + duration));
     }
 
     pub(super) fn set_paging(&self, paging: Paging) {
@@ -181,7 +181,7 @@ impl Bucket {
     /// Holds up this user's requests of one kind, except the first `spared` ones.
     pub(super) fn close(&self, gate: Gate, spared: u32) {
         self.history.log_event(Event::Note(format!("the store holds up {gate:?}")));
-        self.state.lock().closed = Some(Closed { gate, user: self.user, spared, met: 0 });
+        self.state.lock().closed = Some(Closed { gate, user: self.user, spared, arrived: 0 });
     }
 
     /// Lets the requests that are held up continue.
@@ -191,7 +191,7 @@ impl Bucket {
     }
 
     pub(super) fn holds_a_request(&self) -> bool {
-        self.state.lock().closed.as_ref().is_some_and(|it| it.met > it.spared)
+        self.state.lock().closed.as_ref().is_some_and(|it| it.arrived > it.spared)
     }
 
     /// Returns whether an object really is there.
@@ -220,7 +220,7 @@ impl Bucket {
         self.state.lock().requests.clone()
     }
 
-    /// Counts a request, and draws the fault that it meets.
+    /// Counts a request, and draws the fault that affects it.
     fn admit(&self, kind: &'static str) -> Option<StoreFault> {
         use StoreFault::{Late, LosesResponses, Overloaded};
         let mut state = self.state.lock();
@@ -243,12 +243,12 @@ impl Bucket {
         let mut state = self.state.lock();
         let closed = state.closed.as_mut().filter(|it| (it.gate, it.user) == (gate, self.user));
         let Some(closed) = closed else { return false };
-        closed.met += 1;
-        closed.met > closed.spared
+        closed.arrived += 1;
+        closed.arrived > closed.spared
     }
 
-    async fn delay(&self, most: Duration) {
-        let time = self.state.lock().rng.random_range(Duration::from_millis(1)..most);
+    async fn delay(&self, max: Duration) {
+        let time = self.state.lock().rng.random_range(Duration::from_millis(1)..max);
         sleep(time).await;
     }
 
@@ -398,7 +398,7 @@ impl Store for Access {
             Cursor::Start | Cursor::After(_) => prefix.to_owned(),
         };
         // Only its first page counts as the beginning of a garbage collection.
-        let place = if *from == Cursor::Start { prefix.to_owned() } else { after.clone() };
+        let request_key = if *from == Cursor::Start { prefix.to_owned() } else { after.clone() };
         let owned = prefix.to_owned();
         let list = move |objects: &mut Objects| {
             let mut later = objects
@@ -416,7 +416,7 @@ impl Store for Access {
                 .map(|last| Cursor::Token(last.key.clone()));
             Ok(Page { objects, next })
         };
-        Box::pin(async move { self.request((LIST, &place), list).await })
+        Box::pin(async move { self.request((LIST, &request_key), list).await })
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {

@@ -60,5 +60,9 @@ pub(super) async fn make_topics(admin: &Admin, retention: Option<Duration>) -> R
             .config("cleanup.policy", "compact")
             .config("min.cleanable.dirty.ratio", "0.01"),
     ];
-    admin.create_topics(&topics, false).await?.into_iter().try_for_each(|(_, made)| made.map(drop))
+    admin
+        .create_topics(&topics, false)
+        .await?
+        .into_iter()
+        .try_for_each(|(_, created)| created.map(drop))
 }

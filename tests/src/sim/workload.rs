@@ -33,7 +33,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(400);
 
 /// The time limit for replicas to catch up. Disks that were slow first have to work off their
 /// backlog.
-const HEALING: Duration = Duration::from_secs(200);
+const CATCH_UP_MAX: Duration = Duration::from_secs(200);
 
 /// The ids of all clients but the writers, whose ids are in the plan.
 const MEMBERS_FROM: u32 = 10;
@@ -68,11 +68,11 @@ impl Found {
     /// Returns the copies of each `events` partition. Empty if the run has no copiers.
     pub(super) fn copies(&self) -> Vec<Copied> {
         let all = events(EVENTS).zip(events(COPIES));
-        let each = all.filter_map(|(of, copy)| {
+        let each = all.filter_map(|(topic_partition, copy)| {
             let copies = self.copied.get(&copy)?.iter().filter_map(Position::of_original);
-            let originals = self.written.get(&of)?.iter().map(Position::of);
+            let originals = self.written.get(&topic_partition)?.iter().map(Position::of);
             Some(Copied {
-                partition: of.clone(),
+                partition: topic_partition.clone(),
                 originals: originals.collect(),
                 copies: copies.collect(),
             })
@@ -86,7 +86,7 @@ fn contents(logs: &Logs) -> BTreeMap<TopicPartition, Content> {
     let records = |records: &Vec<Record>| Content {
         records: records.iter().map(|record| (record.offset, record_id(record))).collect(),
     };
-    logs.iter().map(|(of, all)| (of.clone(), records(all))).collect()
+    logs.iter().map(|(topic_partition, all)| (topic_partition.clone(), records(all))).collect()
 }
 
 /// All clients of a run.
@@ -164,8 +164,8 @@ impl Workload {
         // Dropping the set ends the task.
         let mut operator_tasks = JoinSet::new();
         operator_tasks.spawn(elect_uncleanly(world.clone()));
-        let settled = async { while self.writers.join_next().await.is_some() {} };
-        if timeout(TIMEOUT, settled).await.is_err() {
+        let writers_ended = async { while self.writers.join_next().await.is_some() {} };
+        if timeout(TIMEOUT, writers_ended).await.is_err() {
             world.record_violation("a writer hangs");
         }
         if timeout(TIMEOUT, &mut self.tenant).await.is_err() {
@@ -174,7 +174,7 @@ impl Workload {
         if timeout(2 * TIMEOUT, &mut self.operator).await.is_err() {
             world.record_violation("the operator hangs");
         }
-        replicas::converge(world, &self.admin, HEALING).await;
+        replicas::converge(world, &self.admin, CATCH_UP_MAX).await;
         if world.shape.roles.len() > 1 {
             // A new leader may lack records that the old one has acknowledged with `acks=1`.
             world.log_event(Event::UnsyncedLost(world.name));
@@ -228,8 +228,8 @@ impl Workload {
         if timeout(TIMEOUT, drained(&self.admin, COPIERS, last)).await.is_err() {
             world.record_violation("the copiers do not copy all records");
         }
-        for of in events(COPIES) {
-            world.log_event(Event::Note(replicas::describe(world, &of)));
+        for topic_partition in events(COPIES) {
+            world.log_event(Event::Note(replicas::describe(world, &topic_partition)));
         }
         let all = events(COPIES).collect();
         read(world, &self.admin, all, Isolation::ReadCommitted).await.unwrap_or_default()
@@ -292,7 +292,9 @@ async fn watch_commits(
         for group in &groups {
             let requested_at = world.history.now();
             if let Ok(committed) = admin.committed_offsets(group.name).await {
-                let committed = committed.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
+                let committed = committed
+                    .into_iter()
+                    .filter_map(|(topic_partition, at)| Some((topic_partition, at?.offset)));
                 let offsets = committed.collect();
                 world.durability.guarantee_commits(&world, group.name, &offsets);
                 world.log_event(Event::OffsetsFetched { group: group.name, requested_at, offsets });
@@ -322,10 +324,11 @@ async fn end_offsets(
     admin: &Admin,
     partitions: &[TopicPartition],
 ) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
-    let wanted = partitions.iter().map(|of| (of.clone(), OffsetAt::End)).collect();
+    let wanted =
+        partitions.iter().map(|topic_partition| (topic_partition.clone(), OffsetAt::End)).collect();
     let mut ends = BTreeMap::new();
-    for (of, end) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
-        ends.insert(of, end?.offset.unwrap_or_default());
+    for (topic_partition, end) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
+        ends.insert(topic_partition, end?.offset.unwrap_or_default());
     }
     Ok(ends)
 }
@@ -341,14 +344,17 @@ async fn read_to_ends(
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(world.cluster(INSPECTOR), options);
     consumer.assign(all.iter().cloned());
-    let mut logs: Logs = all.iter().map(|of| (of.clone(), Vec::new())).collect();
-    while !ends.iter().all(|(of, end)| consumer.position(of).is_some_and(|at| at >= *end)) {
+    let mut logs: Logs =
+        all.iter().map(|topic_partition| (topic_partition.clone(), Vec::new())).collect();
+    while !ends.iter().all(|(topic_partition, end)| {
+        consumer.position(topic_partition).is_some_and(|at| at >= *end)
+    }) {
         let records = consumer.poll(Duration::from_secs(1)).await?;
         if records.is_empty() {
             // The copy of a link is truncated if its source has lost records, and never regains its
             // end.
-            for (of, end) in end_offsets(admin, &all).await? {
-                ends.entry(of).and_modify(|known| *known = end.min(*known));
+            for (topic_partition, end) in end_offsets(admin, &all).await? {
+                ends.entry(topic_partition).and_modify(|known| *known = end.min(*known));
             }
         }
         for record in records {
@@ -359,7 +365,11 @@ async fn read_to_ends(
 }
 
 pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Position)> {
-    logs.iter().filter_map(|(of, all)| Some((of.clone(), Position::of(all.last()?)))).collect()
+    logs.iter()
+        .filter_map(|(topic_partition, all)| {
+            Some((topic_partition.clone(), Position::of(all.last()?)))
+        })
+        .collect()
 }
 
 /// Returns when the group has committed the last record of each `events` partition. A commit from
@@ -367,11 +377,11 @@ pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Position)> {
 pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Position)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
-        let has = |(of, last): &(TopicPartition, Position)| {
-            let at = committed.get(of).and_then(Option::as_ref);
+        let has = |(topic_partition, last): &(TopicPartition, Position)| {
+            let at = committed.get(topic_partition).and_then(Option::as_ref);
             at.is_some_and(|at| at.offset > last.offset && at.leader_epoch >= last.epoch)
         };
-        if last.iter().filter(|(of, _)| &*of.topic == EVENTS).all(has) {
+        if last.iter().filter(|(topic_partition, _)| &*topic_partition.topic == EVENTS).all(has) {
             return;
         }
         sleep(Duration::from_millis(500)).await;
@@ -386,7 +396,7 @@ async fn delete_all_topics(world: &World, admin: &Admin) {
     if let Err(error) = admin.delete_topics(&topics).await {
         return world.record_violation(format!("cannot delete the topics: {error}"));
     }
-    let max_wait = Instant::now() + HEALING;
+    let deadline = Instant::now() + CATCH_UP_MAX;
     loop {
         sleep(Duration::from_millis(500)).await;
         for deleted in admin.deleted_topics().await.unwrap_or_default() {
@@ -396,7 +406,7 @@ async fn delete_all_topics(world: &World, admin: &Admin) {
         if left.is_empty() {
             return;
         }
-        if Instant::now() >= max_wait {
+        if Instant::now() >= deadline {
             return world
                 .record_violation(format!("deleted topics have directories left: {left:?}"));
         }

@@ -97,11 +97,15 @@ impl World {
 
     /// Returns the files of a replica by name, with the content that is certain to survive a power
     /// cut.
-    pub(super) fn saved_files(&self, id: NodeId, of: &TopicPartition) -> Vec<(String, Saved)> {
+    pub(super) fn saved_files(
+        &self,
+        id: NodeId,
+        topic_partition: &TopicPartition,
+    ) -> Vec<(String, Saved)> {
         let files = |name: &str| -> Vec<_> {
             self.shape.dirs().flat_map(|dir| self.disk(id).saved_files(&dir.join(name))).collect()
         };
-        let current = files(&of.to_string());
+        let current = files(&topic_partition.to_string());
         if !current.is_empty() {
             return current;
         }
@@ -110,7 +114,7 @@ impl World {
         let names: Vec<String> =
             self.shape.dirs().flat_map(|dir| self.disk(id).saved_subdirs(&dir)).collect();
         let originals = names.iter().filter_map(|name| name.strip_suffix("-delete"));
-        let originals = originals.filter(|stem| stem.starts_with(&format!("{of}.")));
+        let originals = originals.filter(|stem| stem.starts_with(&format!("{topic_partition}.")));
         originals.flat_map(|stem| files(&format!("{stem}-future"))).collect()
     }
 
@@ -130,9 +134,9 @@ impl World {
     }
 
     /// Returns a seed for a part of the run that draws its own random numbers.
-    pub(super) fn seed_of(&self, who: u64) -> u64 {
+    pub(super) fn seed_of(&self, purpose: u64) -> u64 {
         // Spread the values far apart, so that neighbouring seeds do not share random numbers.
-        self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ who.wrapping_mul(0xd6e8_feb8_6659_fd93)
+        self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ purpose.wrapping_mul(0xd6e8_feb8_6659_fd93)
     }
 
     /// Returns the cluster as a client sees it.

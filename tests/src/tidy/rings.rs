@@ -76,24 +76,25 @@ const PLATFORM_ONLY: &[(&str, &str)] = &[
 
 /// Finds every use of the outside world in rings 1 and 2, and in the client outside its platform.
 pub fn findings(sources: &[Source]) -> Vec<Finding> {
-    let ringed = sources.iter().filter(|source| RINGS.iter().any(|ring| is_in(&source.path, ring)));
-    let ringed =
-        ringed.flat_map(|source| mentions(source).into_iter().chain(iterated_maps(source)));
+    let in_rings =
+        sources.iter().filter(|source| RINGS.iter().any(|ring| is_in(&source.path, ring)));
+    let in_rings =
+        in_rings.flat_map(|source| mentions(source).into_iter().chain(iterated_maps(source)));
     let client = sources
         .iter()
         .filter(|source| is_in(&source.path, CLIENT) && !is_in(&source.path, CLIENTS_PLATFORM));
-    ringed.chain(client.flat_map(undetermined)).collect()
+    in_rings.chain(client.flat_map(nondeterminism)).collect()
 }
 
 /// Finds code in the client whose behaviour may differ from run to run on the same platform.
-fn undetermined(source: &Source) -> Vec<Finding> {
+fn nondeterminism(source: &Source) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut find = |line, what| {
         findings.push(Finding { path: source.path.clone(), line, what });
     };
     for (line, text) in source.lines() {
-        for (word, why) in PLATFORM_ONLY.iter().filter(|(word, _)| has_word(text, word)) {
-            find(line, format!("the client must not use `{word}`: {why}"));
+        for (word, reason) in PLATFORM_ONLY.iter().filter(|(word, _)| has_word(text, word)) {
+            find(line, format!("the client must not use `{word}`: {reason}"));
         }
     }
     for (at, select) in source.code.match_indices("select! {") {
@@ -104,8 +105,8 @@ fn undetermined(source: &Source) -> Vec<Finding> {
     findings
 }
 
-fn is_in(path: &str, place: &str) -> bool {
-    path.strip_prefix(place).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
+fn is_in(path: &str, prefix: &str) -> bool {
+    path.strip_prefix(prefix).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
 }
 
 /// Returns the dependencies of the workspace that are not in [`CRATES`], spelled as in Rust code
@@ -121,15 +122,17 @@ fn mentions(source: &Source) -> Vec<Finding> {
     let mut crates = forbidden_crates();
     crates.retain(|name| source.code.contains(name));
     let is_excepted = |name: &str| {
-        EXCEPTIONS.iter().any(|(place, may)| is_in(&source.path, place) && may.contains(&name))
+        EXCEPTIONS
+            .iter()
+            .any(|(prefix, allowed)| is_in(&source.path, prefix) && allowed.contains(&name))
     };
     let mut findings = Vec::new();
     for (line, text) in source.lines() {
         let words = FORBIDDEN.iter().copied().filter(|(word, _)| has_word(text, word));
         let crates = crates.iter().filter(|name| has_path_start(text, name));
         let crates = crates.map(|name| (name.as_str(), "the crate is not listed as pure"));
-        for (name, why) in words.chain(crates).filter(|(name, _)| !is_excepted(name)) {
-            let what = format!("rings 1 and 2 must not use `{name}`: {why}");
+        for (name, reason) in words.chain(crates).filter(|(name, _)| !is_excepted(name)) {
+            let what = format!("rings 1 and 2 must not use `{name}`: {reason}");
             findings.push(Finding { path: source.path.clone(), line, what });
         }
     }
@@ -175,8 +178,8 @@ fn iterated_maps(source: &Source) -> Vec<Finding> {
     let names = hashed_names(&source.code);
     let mut findings = Vec::new();
     for (line, text) in source.lines() {
-        let walked = names.iter().find(|name| is_walked(text, name));
-        findings.extend(walked.map(|name| Finding {
+        let iterated = names.iter().find(|name| is_iterated(text, name));
+        findings.extend(iterated.map(|name| Finding {
             path: source.path.clone(),
             line,
             what: format!(
@@ -206,7 +209,7 @@ fn hashed_names(code: &str) -> Vec<String> {
     names
 }
 
-fn is_walked(line: &str, name: &str) -> bool {
+fn is_iterated(line: &str, name: &str) -> bool {
     let called = ITERATION.iter().any(|call| has_word(line, &format!("{name}{call}")));
     let looped = line.split_once(" in ").is_some_and(|(before, rest)| {
         let over = rest.trim_end().trim_end_matches('{').trim().trim_start_matches(['&', ' ']);

@@ -60,8 +60,8 @@ fn read_sources() -> Vec<Source> {
 }
 
 fn is_test(path: &str, test_files: &BTreeSet<String>) -> bool {
-    let folder = |stem: &str| path.starts_with(&format!("{stem}/"));
-    let declared = test_files.iter().any(|stem| path == format!("{stem}.rs") || folder(stem));
+    let dir = |stem: &str| path.starts_with(&format!("{stem}/"));
+    let declared = test_files.iter().any(|stem| path == format!("{stem}.rs") || dir(stem));
     declared || path.split('/').any(|part| part == "tests") && !path.starts_with("tests/src/")
 }
 
@@ -73,12 +73,12 @@ pub fn files(endings: &[&str]) -> Vec<(String, String)> {
     files
 }
 
-fn walk(folder: &Path, prefix: &str, endings: &[&str], files: &mut Vec<(String, String)>) {
-    for entry in fs::read_dir(folder).expect("read the workspace").flatten() {
+fn walk(dir: &Path, prefix: &str, endings: &[&str], files: &mut Vec<(String, String)>) {
+    for entry in fs::read_dir(dir).expect("read the workspace").flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let path = format!("{prefix}{name}");
-        let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
-        if is_folder && name != "target" && name != ".git" {
+        let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        if is_dir && name != "target" && name != ".git" {
             walk(&entry.path(), &format!("{path}/"), endings, files);
         } else if endings.iter().any(|ending| name.ends_with(&format!(".{ending}"))) {
             let text =
@@ -91,8 +91,8 @@ fn walk(folder: &Path, prefix: &str, endings: &[&str], files: &mut Vec<(String, 
 /// The paths, without `.rs`, of the modules that the file at `path` declares with `#[cfg(test)]`.
 fn test_modules(path: &str, code: &str) -> Vec<String> {
     let stem = path.trim_end_matches(".rs");
-    let folder = match stem.rsplit_once('/') {
-        Some((folder, "mod" | "lib" | "main")) => folder,
+    let dir = match stem.rsplit_once('/') {
+        Some((dir, "mod" | "lib" | "main")) => dir,
         _ => stem,
     };
     let mut modules = Vec::new();
@@ -100,7 +100,7 @@ fn test_modules(path: &str, code: &str) -> Vec<String> {
         let rest = code[at + marker.len()..].trim_start();
         let declared = rest.strip_prefix("mod ").and_then(|rest| rest.split_once(';'));
         if let Some((name, _)) = declared.filter(|(name, _)| !name.contains('{')) {
-            modules.push(format!("{folder}/{}", name.trim()));
+            modules.push(format!("{dir}/{}", name.trim()));
         }
     }
     modules

@@ -20,9 +20,9 @@ const TEST_HOOKS: &[&str] = &["into_portable", "inject_panic", "shared_locks_tak
 
 /// Finds public functions that no program of the workspace calls.
 pub fn findings(sources: &[Source]) -> Vec<Finding> {
-    let mut times: HashMap<&str, usize> = HashMap::new();
+    let mut occurrences: HashMap<&str, usize> = HashMap::new();
     for word in sources.iter().flat_map(|source| words(&source.code)) {
-        *times.entry(word).or_default() += 1;
+        *occurrences.entry(word).or_default() += 1;
     }
     let is_ours = |source: &&Source| {
         let is_for_others = FOR_OTHERS.iter().any(|path| source.path.starts_with(path));
@@ -32,7 +32,7 @@ pub fn findings(sources: &[Source]) -> Vec<Finding> {
     for source in sources.iter().filter(is_ours) {
         for (line, code) in source.lines() {
             let Some(name) = declared(code) else { continue };
-            if times.get(name) == Some(&1) && !TEST_HOOKS.contains(&name) {
+            if occurrences.get(name) == Some(&1) && !TEST_HOOKS.contains(&name) {
                 let what = format!(
                     "`{name}` is called only by tests: remove it, or call it in the product"
                 );

@@ -26,8 +26,8 @@ pub fn machine_paths(files: &[(String, String)]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in files {
         for (at, line) in text.lines().enumerate() {
-            for place in MACHINE_PATHS.iter().filter(|place| begins_a_path(line, place)) {
-                let what = format!("`{place}` is a machine-specific path");
+            for prefix in MACHINE_PATHS.iter().filter(|prefix| begins_a_path(line, prefix)) {
+                let what = format!("`{prefix}` is a machine-specific path");
                 findings.push(Finding { path: path.clone(), line: at + 1, what });
             }
         }
@@ -35,9 +35,9 @@ pub fn machine_paths(files: &[(String, String)]) -> Vec<Finding> {
     findings
 }
 
-/// Returns whether the line has a path that begins with `place`, and does not merely contain it.
-fn begins_a_path(line: &str, place: &str) -> bool {
-    line.match_indices(place).any(|(at, _)| {
+/// Returns whether the line has a path that begins with `prefix`, and does not merely contain it.
+fn begins_a_path(line: &str, prefix: &str) -> bool {
+    line.match_indices(prefix).any(|(at, _)| {
         let before = line[..at].chars().next_back();
         !IMAGE_PATHS.iter().any(|path| line[at..].starts_with(path))
             && !before.is_some_and(|c| {

@@ -33,9 +33,10 @@ fn result(dir: &Path, name: &str) -> Value {
 #[test]
 fn records_written_with_verify_are_read_back_without_loss() {
     let (broker, dir) = setup();
-    let made = ["produce", "-t", "t", "-p", "3", "-n", "5000", "-s", "100", "-c", "2", "--verify"];
+    let produce =
+        ["produce", "-t", "t", "-p", "3", "-n", "5000", "-s", "100", "-c", "2", "--verify"];
     let keys = ["--key", "random:50", "--headers", "2", "-z", "lz4", "--json", "w.json"];
-    let printed = bench(&broker, dir.path(), &[&made[..], &keys].concat());
+    let printed = bench(&broker, dir.path(), &[&produce[..], &keys].concat());
     assert_eq!(printed.code, Some(0), "{}", printed.err);
     assert!(printed.out.contains("5000 records sent, "), "{}", printed.out);
     let written = result(dir.path(), "w.json");
@@ -43,14 +44,14 @@ fn records_written_with_verify_are_read_back_without_loss() {
     let process = written["env"]["brokerProcess"].as_str().expect("the broker is a local process");
     assert!(process.starts_with("sapwood ("), "{process}");
     assert!(written["broker"]["memoryBytes"].as_u64() > Some(1 << 20));
-    for how in [&["--assign", "-c", "2"][..], &["-g", "readers"]] {
+    for mode in [&["--assign", "-c", "2"][..], &["-g", "readers"]] {
         let line = ["consume", "-t", "t", "-n", "5000", "--verify", "--json", "r.json"];
-        let printed = bench(&broker, dir.path(), &[&line[..], how].concat());
+        let printed = bench(&broker, dir.path(), &[&line[..], mode].concat());
         assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
         let verified = &result(dir.path(), "r.json")["verified"];
         let counts = ["verified", "lost", "duplicated", "reordered", "corrupt", "foreign"]
             .map(|name| verified[name].as_u64());
-        assert_eq!(counts, [5000, 0, 0, 0, 0, 0].map(Some), "{how:?}");
+        assert_eq!(counts, [5000, 0, 0, 0, 0, 0].map(Some), "{mode:?}");
     }
 }
 
@@ -188,7 +189,7 @@ fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
     assert!(log.contains("Tag=end-to-end,"), "{log}");
     let table = std::fs::read_to_string(dir.path().join("e.csv")).expect("the table");
     assert!(table.starts_with("time_s,warmup,records,"), "{table}");
-    for (file, sign) in [("x.md", "# e2e: records"), ("x.html", "<!DOCTYPE html>")] {
+    for (file, prefix) in [("x.md", "# e2e: records"), ("x.html", "<!DOCTYPE html>")] {
         let printed = bench(&broker, dir.path(), &["report", "e.json", "-o", file][..]);
         assert_eq!(
             printed.code,
@@ -203,7 +204,7 @@ fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
             Some(0)
         );
         let text = std::fs::read_to_string(dir.path().join(file)).expect(file);
-        assert!(text.starts_with(sign), "{file}: {text}");
+        assert!(text.starts_with(prefix), "{file}: {text}");
     }
 }
 
@@ -286,8 +287,8 @@ fn a_workload_can_build_up_and_drain_a_backlog() {
     assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     let all = result(dir.path(), "b.json");
     let behind = all["backlog"].as_array().expect("an array");
-    let most = behind.iter().filter_map(Value::as_f64).fold(0.0, f64::max);
-    assert!(most >= 1500.0, "no backlog built up: {behind:?}");
+    let peak = behind.iter().filter_map(Value::as_f64).fold(0.0, f64::max);
+    assert!(peak >= 1500.0, "no backlog built up: {behind:?}");
     assert_eq!((&all["verified"]["lost"], &all["records"]), (&0.into(), &all["recordsRead"]));
 }
 
@@ -350,7 +351,7 @@ fn an_interrupted_run_reports_its_results_so_far() {
 #[test]
 fn invalid_options_are_rejected_before_the_run_starts() {
     let (broker, dir) = setup();
-    for (line, code, why) in [
+    for (line, code, message) in [
         (&["produce", "-t", "t", "-s", "10", "--verify"][..], 2, "too short to be verified"),
         (
             &["produce", "-t", "t", "--acks", "1", "--idempotent"],
@@ -368,6 +369,6 @@ fn invalid_options_are_rejected_before_the_run_starts() {
     ] {
         let printed = bench(&broker, dir.path(), line);
         assert_eq!(printed.code, Some(code), "{line:?}: {}{}", printed.out, printed.err);
-        assert!(printed.err.contains(why), "{line:?}: {}", printed.err);
+        assert!(printed.err.contains(message), "{line:?}: {}", printed.err);
     }
 }

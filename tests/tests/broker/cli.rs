@@ -55,8 +55,9 @@ fn an_unreachable_advertised_address_is_explained() {
     })
     .expect("a broker");
     let at = broker.address().to_string();
-    let made = CmdOutput::by_sapwood(&["topic", "create", "t", "-b", &at]).expect("sapwood runs");
-    assert_eq!(made.code, Some(0), "the bootstrap broker can create a topic: {}", made.err);
+    let created =
+        CmdOutput::by_sapwood(&["topic", "create", "t", "-b", &at]).expect("sapwood runs");
+    assert_eq!(created.code, Some(0), "the bootstrap broker can create a topic: {}", created.err);
     for line in [
         &["topic", "consume", "t", "-n", "1"][..],
         &["topic", "offsets", "t"],
@@ -139,7 +140,7 @@ fn lines_of_a_transaction_are_committed_together_or_not_at_all() {
 }
 
 /// Starts a command that has written two lines in a transaction, and returns it with its input.
-fn two_in_a_transaction(
+fn start_transaction_with_two_lines(
     broker: &Sapwood,
     more: &[&str],
 ) -> (std::process::Child, std::process::ChildStdin) {
@@ -160,7 +161,7 @@ fn an_expired_transaction_is_reported_with_its_timeout() {
     let broker = Sapwood::start().expect("a broker");
     for more in ["", "3\n"] {
         let late = ["--txn", "bank", "-X", "transaction.timeout.ms=1000"];
-        let (produce, mut input) = two_in_a_transaction(&broker, &late);
+        let (produce, mut input) = start_transaction_with_two_lines(&broker, &late);
         let is_aborted = || {
             let described = json_of(&broker, &["txn", "describe", "bank"]);
             (described[0]["state"] == "CompleteAbort").then_some(())
@@ -180,7 +181,8 @@ fn an_expired_transaction_is_reported_with_its_timeout() {
 fn a_commit_without_a_response_is_reported_as_undecided() {
     let broker = Sapwood::start().expect("a broker");
     let produce = |id: &str| {
-        let (produce, input) = two_in_a_transaction(&broker, &["--txn", id, "--timeout", "3s"]);
+        let (produce, input) =
+            start_transaction_with_two_lines(&broker, &["--txn", id, "--timeout", "3s"]);
         signal::freeze(broker.pid());
         // Closing the input makes the command commit.
         drop(input);
@@ -213,11 +215,11 @@ fn a_commit_without_a_response_is_reported_as_undecided() {
 #[test]
 fn a_consumer_without_partitions_does_not_wait_for_records() {
     // Previously, the consumer waited forever to be assigned a partition.
-    nothing_is_left_with("range");
-    nothing_is_left_with("cooperative-sticky");
+    check_exit_without_partitions("range");
+    check_exit_without_partitions("cooperative-sticky");
 }
 
-fn nothing_is_left_with(assignor: &str) {
+fn check_exit_without_partitions(assignor: &str) {
     let broker = Sapwood::start().expect("a broker");
     let at = broker.address().to_string();
     let dir = TempDir::new().expect("a directory");
@@ -284,19 +286,19 @@ fn an_open_transaction_is_shown_and_aborted_in_one_partition() {
     assert_eq!(bank.write((producer, epoch), 0), protocol::ErrorCode::None);
 
     let listed = json_of(&broker, &["txn", "list", "--states", "ongoing"]);
-    let facts = |of: &Value| {
-        ["transactional_id", "producer_id", "state", "coordinator"].map(|key| of[key].clone())
+    let fields = |row: &Value| {
+        ["transactional_id", "producer_id", "state", "coordinator"].map(|key| row[key].clone())
     };
     let expected = [json!("bank"), json!(producer), json!("Ongoing"), json!(1)];
-    assert_eq!((listed.as_array().map(Vec::len), facts(&listed[0])), (Some(1), expected.clone()));
+    assert_eq!((listed.as_array().map(Vec::len), fields(&listed[0])), (Some(1), expected.clone()));
     assert!(listed[0]["open_for_ms"].is_u64(), "{listed}");
-    for nobody in
+    for filter in
         [&["x"][..], &["--open-for", "1h"], &["--producer-ids", "77"], &["--state", "empty"]]
     {
-        assert_eq!(json_of(&broker, &[&["txn", "list"], nobody].concat()), json!([]), "{nobody:?}");
+        assert_eq!(json_of(&broker, &[&["txn", "list"], filter].concat()), json!([]), "{filter:?}");
     }
     let described = json_of(&broker, &["txn", "describe", "bank"]);
-    assert_eq!((facts(&described[0]), &described[0]["timeout_ms"]), (expected, &json!(60_000)));
+    assert_eq!((fields(&described[0]), &described[0]["timeout_ms"]), (expected, &json!(60_000)));
     assert_eq!(described[0]["partitions"], json!([{ "topic": "money", "partition": 0 }]));
 
     let open = || json_of(&broker, &["txn", "producers", "money:0", "--open"]);
@@ -367,8 +369,8 @@ fn a_hanging_transaction_is_found_with_the_command_that_aborts_it() {
     let producer = bank.init(60_000);
     assert_eq!(bank.write(producer, 0), protocol::ErrorCode::None);
     // This deletes everything that the coordinators have stored.
-    let forget = ["topic", "delete", "__transaction_state", "-y", "-b", &at];
-    assert_eq!(CmdOutput::by_sapwood(&forget).expect("sapwood runs").code, Some(0));
+    let delete = ["topic", "delete", "__transaction_state", "-y", "-b", &at];
+    assert_eq!(CmdOutput::by_sapwood(&delete).expect("sapwood runs").code, Some(0));
 
     let find = || json_of(&broker, &["txn", "find-hanging", "--topic", "money", "--broker", "1"]);
     let found = find();

@@ -54,14 +54,14 @@ fn log_bytes(subdir: &Path) -> u64 {
     logs.filter_map(|entry| entry.metadata().ok()).map(|metadata| metadata.len()).sum()
 }
 
-/// Writes `rounds` values of 1 KB for each of `keys` keys, and returns the last value of each key.
-async fn write(cluster: &Cluster, keys: u32, rounds: u32) -> BTreeMap<String, String> {
+/// Writes `versions` values of 1 KB for each of `keys` keys, and returns the last value of each key.
+async fn write(cluster: &Cluster, keys: u32, versions: u32) -> BTreeMap<String, String> {
     let producer = Producer::new(cluster.clone(), ProducerOptions::default()).expect("a producer");
     let mut last = BTreeMap::new();
-    for round in 0..rounds {
+    for version in 0..versions {
         for key in 0..keys {
             let key = format!("key-{key}");
-            let value = format!("{round:>1000}");
+            let value = format!("{version:>1000}");
             let record = Record::new(topic(), value.clone()).key(key.clone());
             drop(producer.send(record).await.expect("accepted"));
             last.insert(key, value);
@@ -107,13 +107,13 @@ async fn the_last_record_of_every_key_survives_compaction_a_kill_and_a_policy_ch
     let mut broker = eager();
     let subdir = broker.properties().log_dir().join("settings-0");
     let cluster = cluster(&broker).await;
-    let topic_of = NewTopic::new("settings")
+    let new_topic = NewTopic::new("settings")
         .partitions(1)
         .config("cleanup.policy", "compact")
         .config("segment.bytes", "1048576")
         .config("delete.retention.ms", "0");
     let admin = Admin::new(cluster.clone());
-    create(&admin, topic_of).await;
+    create(&admin, new_topic).await;
     let mut last = write(&cluster, 100, 100).await;
     wait::until("10 MB to shrink", LIMIT, || (log_bytes(&subdir) < 3 << 20).then_some(()))
         .expect("the log is compacted");
@@ -152,9 +152,10 @@ async fn the_offsets_topic_stays_small_and_keeps_committed_offsets() {
     let admin = Admin::new(cluster.clone());
     create(&admin, NewTopic::new("settings").partitions(1)).await;
     let subdir = broker.properties().log_dir().join("__consumer_offsets-0");
-    let note = "n".repeat(4000);
+    let metadata_text = "n".repeat(4000);
     let commit = |at: i64| {
-        let commit = CommittedOffset { metadata: note.clone(), ..CommittedOffset::at(Offset(at)) };
+        let commit =
+            CommittedOffset { metadata: metadata_text.clone(), ..CommittedOffset::at(Offset(at)) };
         Committed::from([(partition(), commit)])
     };
     for at in 0..1500 {
@@ -167,6 +168,6 @@ async fn the_offsets_topic_stays_small_and_keeps_committed_offsets() {
     broker.kill();
     broker.restart().expect("the broker restarts");
     let committed = admin.committed_offsets("readers").await.expect("the group exists");
-    let last = commit(1499).into_iter().map(|(of, at)| (of, Some(at)));
+    let last = commit(1499).into_iter().map(|(topic_partition, at)| (topic_partition, Some(at)));
     assert_eq!(committed, last.collect());
 }

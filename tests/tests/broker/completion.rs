@@ -32,9 +32,9 @@ fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
 
 #[test]
 fn bash_completes_commands_and_flags() {
-    let nouns = offered_by_bash(&[""]);
-    for noun in ["dev", "server", "topic", "group", "schema", "cluster", "completion", "man"] {
-        assert!(nouns.contains(noun), "{noun} is missing from {nouns:?}");
+    let commands = offered_by_bash(&[""]);
+    for command in ["dev", "server", "topic", "group", "schema", "cluster", "completion", "man"] {
+        assert!(commands.contains(command), "{command} is missing from {commands:?}");
     }
     assert_eq!(offered_by_bash(&["server", "check-c"]), ["check-config".to_owned()].into());
     let flags = offered_by_bash(&["server", "start", "--"]);
@@ -52,14 +52,17 @@ fn bash_completes_the_names_of_topics_and_groups() {
     assert_eq!(sapwood(&seek).code, Some(0));
     let hostile = seek.map(|word| if word == "readers" { "r-$(touch${IFS}x)" } else { word });
     assert_eq!(sapwood(&hostile).code, Some(0));
-    let of = |line: &[&str]| offered_by_bash(&[line, &["lo"]].concat());
+    let complete_topic = |line: &[&str]| offered_by_bash(&[line, &["lo"]].concat());
     let logs: BTreeSet<String> = ["logs".to_owned(), "logs-old".to_owned()].into();
-    assert_eq!(of(&["topic", "-b", &at, "describe"]), logs);
-    assert_eq!(of(&["topic", "consume", "--brokers", &at]), logs);
+    assert_eq!(complete_topic(&["topic", "-b", &at, "describe"]), logs);
+    assert_eq!(complete_topic(&["topic", "consume", "--brokers", &at]), logs);
     let groups = offered_by_bash(&["group", "describe", "-b", &at, "r"]);
     assert_eq!(groups, ["readers".to_owned()].into());
     // An unreachable cluster gives no completions, and no error message.
-    assert_eq!(of(&["topic", "-b", "127.0.0.1:1", "describe"]), BTreeSet::from([String::new()]));
+    assert_eq!(
+        complete_topic(&["topic", "-b", "127.0.0.1:1", "describe"]),
+        BTreeSet::from([String::new()])
+    );
 }
 
 #[test]
@@ -79,7 +82,7 @@ fn bash_completes_subjects() {
 
 #[test]
 fn every_shell_has_a_script() {
-    for (shell, mark) in [
+    for (shell, expected) in [
         ("bash", "-F _clap_complete_sapwood sapwood"),
         ("zsh", "#compdef sapwood"),
         ("fish", "--command sapwood"),
@@ -88,7 +91,7 @@ fn every_shell_has_a_script() {
     ] {
         let output = sapwood(&["completion", shell]);
         assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{shell}");
-        assert!(output.out.contains(mark), "{shell}");
+        assert!(output.out.contains(expected), "{shell}");
     }
     assert_eq!(sapwood(&["completion", "csh"]).code, Some(2));
 }

@@ -42,11 +42,11 @@ mod source {
 }
 
 /// Kafka's keys of one kind: `topic`, `broker`, `group`, or `other` for all others.
-fn kafkas(whose: &str) -> BTreeSet<&'static str> {
+fn kafka_keys(kind: &str) -> BTreeSet<&'static str> {
     let rows = KAFKAS_KEYS.lines().filter(|line| !line.starts_with('#'));
     let columns = rows.filter_map(|line| line.split_once('\t'));
-    let of = columns.filter(|(owner, _)| *owner == whose);
-    of.filter_map(|(_, rest)| rest.split('\t').next()).filter(|key| *key != HIDDEN).collect()
+    let of_kind = columns.filter(|(owner, _)| *owner == kind);
+    of_kind.filter_map(|(_, rest)| rest.split('\t').next()).filter(|key| *key != HIDDEN).collect()
 }
 
 struct Fixture {
@@ -80,8 +80,8 @@ impl Fixture {
             .with_include_synonyms(true)
             .with_include_documentation(true);
         let connection = self.test_client.cluster().any().await.expect("a connection");
-        let mut answer = connection.call(&request).await.expect("an answer");
-        answer.results.pop().expect("one result")
+        let mut response = connection.call(&request).await.expect("an answer");
+        response.results.pop().expect("one result")
     }
 
     /// All keys of a resource.
@@ -104,18 +104,18 @@ impl Fixture {
 
 /// Checks that all of Kafka's keys are present, and that a key is described as Sapwood-specific if
 /// and only if Kafka does not have it.
-fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
-    let released = kafkas(whose);
-    let other = kafkas("other");
+fn assert_keys_match_kafka(all: &BTreeMap<String, Entry>, kind: &str) {
+    let released = kafka_keys(kind);
+    let other = kafka_keys("other");
     let missing: Vec<&&str> = released.iter().filter(|key| !all.contains_key(**key)).collect();
     assert_eq!(missing, Vec::<&&str>::new(), "Kafka keys are missing");
     let is_kafkas =
         |key: &str| released.contains(key) || other.contains(key) || READ_BY_OTHERS.contains(&key);
-    let says_so = |entry: &Entry| {
+    let is_marked = |entry: &Entry| {
         entry.documentation.as_ref().is_some_and(|text| text.as_str().contains(OURS))
     };
     let ours: Vec<&String> = all.keys().filter(|key| !is_kafkas(key)).collect();
-    let marked: Vec<&String> = all.keys().filter(|key| says_so(&all[*key])).collect();
+    let marked: Vec<&String> = all.keys().filter(|key| is_marked(&all[*key])).collect();
     assert_eq!(marked, ours, "keys unknown to Kafka must be described as our own");
 }
 
@@ -149,7 +149,7 @@ fn synonym_lines(entry: &Entry) -> Vec<String> {
 async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
     let fixture = Fixture::begin().await;
     let all = fixture.all(TOPIC, "asked").await;
-    are_kafkas_and_our_own(&all, "topic");
+    assert_keys_match_kafka(&all, "topic");
     for (key, entry) in &all {
         assert_consistent(entry);
         assert!(!entry.read_only && !entry.is_sensitive, "{key} must be writable and not secret");
@@ -189,8 +189,10 @@ async fn the_most_specific_setting_applies_to_a_topic() {
         expected.insert(0, format!("{key}={value} {source}"));
         // A broker applies its new settings shortly after the controller has accepted them.
         let retention = async || fixture.all(TOPIC, "asked").await["retention.ms"].clone();
-        let taken = async || retention().await.value.as_deref() == Some(value);
-        wait::until_async("the new value to take effect", LIMIT, taken).await.expect("in time");
+        let has_new_value = async || retention().await.value.as_deref() == Some(value);
+        wait::until_async("the new value to take effect", LIMIT, has_new_value)
+            .await
+            .expect("in time");
         let retention = retention().await;
         assert_eq!(synonym_lines(&retention), expected);
         assert_consistent(&retention);
@@ -201,7 +203,7 @@ async fn the_most_specific_setting_applies_to_a_topic() {
 async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
     let fixture = Fixture::begin().await;
     let all = fixture.all(BROKER, "1").await;
-    are_kafkas_and_our_own(&all, "broker");
+    assert_keys_match_kafka(&all, "broker");
     all.values().for_each(assert_consistent);
     for (key, value) in [("log.retention.hours", "2"), ("num.partitions", "3"), ("node.id", "1")] {
         let entry = &all[key];
@@ -230,7 +232,7 @@ async fn describing_a_broker_returns_kafkas_configs_without_secrets() {
 async fn describing_a_group_returns_kafkas_configs() {
     let fixture = Fixture::begin().await;
     let all = fixture.all(GROUP, "readers").await;
-    are_kafkas_and_our_own(&all, "group");
+    assert_keys_match_kafka(&all, "group");
     all.values().for_each(assert_consistent);
     fixture.set(Resource::Group("readers".into()), "consumer.session.timeout.ms", "50000").await;
     let timeout = &fixture.all(GROUP, "readers").await["consumer.session.timeout.ms"];

@@ -125,7 +125,7 @@ fn the_consoles_of_a_cluster_count_up_from_the_given_port() {
         broker.port()
     );
     let dev = laptops[0].start(&words);
-    assert_eq!(dev.fact("console"), format!("http://{console}/"));
+    assert_eq!(dev.banner_value("console"), format!("http://{console}/"));
     for port in console.port()..console.port() + 3 {
         let page = http::get((console.ip(), port).into(), "/metrics").expect("a console");
         assert_eq!(page.status, 200);
@@ -137,7 +137,8 @@ fn the_consoles_of_a_cluster_count_up_from_the_given_port() {
 fn the_registry_speaks_confluents_http_and_refuses_other_sites() {
     let laptop = Laptop::with_free_ports();
     let dev = laptop.start("dev");
-    let address = dev.fact("schemas").trim_start_matches("http://").parse().expect("an address");
+    let address =
+        dev.banner_value("schemas").trim_start_matches("http://").parse().expect("an address");
     let send = |method, headers| http::request_with(address, method, "/subjects", headers);
     let status = |method, headers| send(method, headers).expect("a response").status;
 

@@ -74,7 +74,7 @@ fn debians_graphite_stores_the_metrics() {
     let carbon = Carbon::start().expect("Carbon");
     let _broker = broker(carbon.address());
     let kept = || {
-        let values = carbon.kept("test.b1.sapwood_broker_state").expect("whisper-fetch");
+        let values = carbon.stored_values("test.b1.sapwood_broker_state").expect("whisper-fetch");
         (values.len() >= 3).then_some(values)
     };
     let values = wait::until("some seconds of samples", LIMIT, kept).expect("in time");

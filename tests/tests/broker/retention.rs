@@ -53,7 +53,7 @@ impl Retained {
     }
 
     async fn extent(&self) -> (i64, i64) {
-        self.client.extent(&self.of).await.expect("the partition's extent")
+        self.client.offset_bounds(&self.of).await.expect("the partition's extent")
     }
 
     /// Waits until the start and end offsets satisfy `is_there`, and returns them.

@@ -81,7 +81,7 @@ impl Fixture {
         self.retention_takes_the_old_and_nothing_else().await;
         self.commits_are_kept().await;
         assert!(!self.member.has_ended(), "the member has stopped");
-        assert_eq!(events.look(|seen| seen.lost.clone()), []);
+        assert_eq!(events.inspect(|seen| seen.revoked.clone()), []);
         assert_eq!(events.count(), self.count, "each record must be read once");
     }
 
@@ -117,12 +117,12 @@ impl Fixture {
         let record = Record::new(hour.topic.clone(), "old").timestamp(old);
         self.producer.write(record).await.expect("written");
         until("old records to be deleted", async || {
-            let (start, end) = self.client.extent(&hour).await.expect("the extent");
+            let (start, end) = self.client.offset_bounds(&hour).await.expect("the extent");
             start == end
         })
         .await;
         for of in partitions_of(&self.topic, PARTITIONS) {
-            let (start, _) = self.client.extent(&of).await.expect("the extent");
+            let (start, _) = self.client.offset_bounds(&of).await.expect("the extent");
             assert_eq!(start, 0, "{of} has lost new records");
         }
     }
@@ -163,10 +163,14 @@ impl Fixture {
         let silent = Member::join(&other, &self.topic, Member::options("readers"));
         drop(entered);
         let all = PARTITIONS as usize;
-        until("shares for both", async || silent.events().share() > 0 && ours.share() < all).await;
+        until("shares for both", async || {
+            silent.events().assignment_size() > 0 && ours.assignment_size() < all
+        })
+        .await;
         self.clock.set(-2 * DAY).expect("the clock is set");
         runtime.shutdown_background();
-        until("the remaining member to get all partitions", async || ours.share() == all).await;
+        until("the remaining member to get all partitions", async || ours.assignment_size() == all)
+            .await;
     }
 
     /// Checks that each partition has exactly the acknowledged records, at their offsets.
@@ -232,10 +236,10 @@ async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
         .await
         .expect("a record");
     until("retention", async || {
-        client.extent(&partition(&old, 0)).await.is_ok_and(|it| it == (1, 1))
+        client.offset_bounds(&partition(&old, 0)).await.is_ok_and(|it| it == (1, 1))
     })
     .await;
-    assert_eq!(client.extent(&partition(&spared, 0)).await.expect("the extent"), (0, 1));
+    assert_eq!(client.offset_bounds(&partition(&spared, 0)).await.expect("the extent"), (0, 1));
 }
 
 /// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it
@@ -318,8 +322,8 @@ impl ThreeBrokers {
 
     async fn everything_is_there(&self) {
         for of in self.partitions() {
-            until("a leader", async || self.client.extent(&of).await.is_ok()).await;
-            let extent = self.client.extent(&of).await.expect("the extent");
+            until("a leader", async || self.client.offset_bounds(&of).await.is_ok()).await;
+            let extent = self.client.offset_bounds(&of).await.expect("the extent");
             assert_eq!(extent, (0, Self::RECORDS_EACH), "{of}");
         }
         for group in 0..Self::GROUPS {
@@ -388,7 +392,7 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     three.client.write(records).await.expect("the records are acknowledged");
     for of in partitions_of(&hour, PARTITIONS) {
         until("old records to expire", async || {
-            three.client.extent(&of).await.is_ok_and(|extent| extent == (1, 1))
+            three.client.offset_bounds(&of).await.is_ok_and(|extent| extent == (1, 1))
         })
         .await;
     }
@@ -418,7 +422,10 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     let old = partition(&three.client.create(new).await.expect("the topic"), 0);
     let record = Record::new(old.topic.clone(), "old").timestamp(TimestampMs(1));
     three.client.write([record]).await.expect("a record");
-    until("retention", async || three.client.extent(&old).await.is_ok_and(|it| it == (1, 1))).await;
+    until("retention", async || {
+        three.client.offset_bounds(&old).await.is_ok_and(|it| it == (1, 1))
+    })
+    .await;
     three.some_rounds().await;
-    assert_eq!(three.client.extent(&of).await.expect("the extent"), (0, 1));
+    assert_eq!(three.client.offset_bounds(&of).await.expect("the extent"), (0, 1));
 }

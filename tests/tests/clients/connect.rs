@@ -84,7 +84,9 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         write();
         broker.restart().expect("the broker restarts");
         let has_progressed = || {
-            workers[1 - at].start_failed(CONNECTOR).expect("the other worker restarts the tasks");
+            workers[1 - at]
+                .restart_failed_task(CONNECTOR)
+                .expect("the other worker restarts the tasks");
             (committed().len() > before).then_some(())
         };
         wait::until("the other worker to take over", LIMIT, has_progressed).expect("in time");
@@ -104,7 +106,7 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
     }
     let all = write();
     let is_there = || {
-        workers[0].start_failed(CONNECTOR).expect("the worker restarts the tasks");
+        workers[0].restart_failed_task(CONNECTOR).expect("the worker restarts the tasks");
         (committed().len() >= all).then_some(())
     };
     wait::until("all lines to be written", LIMIT, is_there).expect("in time");

@@ -7,7 +7,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::time::Duration;
 
-use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, list_offset};
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, TempStore, list_offset};
 use sapwood_tests::peers::{CODECS, Peer, debian};
 use sapwood_tests::process::{AccessLog, Cluster, Sapwood, run_sapwood, wait, write_numbers};
 
@@ -88,7 +88,7 @@ fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
     let peer = Peer::logstash("4.2.0").expect("the peer");
     let lines = tempfile::NamedTempFile::new().expect("a file");
     AccessLog::of(101 * 500, 7).write_to(lines.path()).expect("the lines");
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut broker = Sapwood::start_with(|it| folder.configure(it)).expect("a broker");
     let address = broker.address();
     let bootstrap = &broker.address().to_string();

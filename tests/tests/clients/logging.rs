@@ -98,7 +98,7 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     cluster.brokers.iter_mut().for_each(Sapwood::kill);
     write_more(&mut sent);
     for broker in &mut cluster.brokers {
-        broker.restart_alone().expect("the broker restarts");
+        broker.restart_without_waiting().expect("the broker restarts");
     }
     write_more(&mut sent);
     await_all(&sent);

@@ -21,7 +21,7 @@ fn the_picture_of_the_readme_shows_records_and_lag() {
     let laptop = Laptop::with_free_ports();
     let demo = laptop.start("dev --demo");
     wait::pause(CHART_PERIOD);
-    browser.arg(demo.fact("console")).arg(picture);
+    browser.arg(demo.banner_value("console")).arg(picture);
     run_checked("the browser", &mut browser, Duration::from_secs(300)).expect("a picture");
     demo.stop();
 }

@@ -55,7 +55,8 @@ impl Fixture {
     async fn await_empty(&self, topic: &TopicName) {
         let started = wait::now();
         loop {
-            let (start, end) = self.client.extent(&partition(topic, 0)).await.expect("its extent");
+            let (start, end) =
+                self.client.offset_bounds(&partition(topic, 0)).await.expect("its extent");
             if start == end {
                 return;
             }

@@ -40,7 +40,7 @@ async fn unread_responses_take_limited_memory_and_do_not_stop_other_consumers() 
     broker.stop().expect("a clean shutdown");
     broker.restart().expect("the broker restarts");
     let client = TestClient::to(broker.address());
-    client.extent(&partition(&topic, 0)).await.expect("the partition has a leader");
+    client.offset_bounds(&partition(&topic, 0)).await.expect("the partition has a leader");
     let segment = broker.properties().log_dir().join("cold-0/00000000000000000000.log");
     let segment = File::open(segment).expect("the segment");
     let evict = || fadvise(&segment, 0, None, Advice::DontNeed).expect("the cache is dropped");

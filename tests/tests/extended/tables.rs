@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, Terminal, sapwood_command, wait};
 use sapwood_tests::raw_producer::RawProducer;
 use tempfile::TempDir;
@@ -234,7 +234,7 @@ fn every_command_with_a_table_is_listed_here() {
 #[test]
 fn every_table_fits_the_terminal_and_pipes_stay_plain() {
     let source = Sapwood::start().expect("a broker");
-    let store = Folder::create();
+    let store = TempStore::create();
     let broker = Sapwood::start_with(|properties| {
         properties.set("remote.store.url", &format!("file://{}", store.root().display()));
         properties.enable_scram_and_acls();

@@ -81,7 +81,7 @@ impl Unopened {
     }
 
     async fn extent(&self) -> Option<(i64, i64)> {
-        TestClient::to(self.broker.address()).extent(&self.partition).await.ok()
+        TestClient::to(self.broker.address()).offset_bounds(&self.partition).await.ok()
     }
 
     fn subdirs(&self) -> usize {

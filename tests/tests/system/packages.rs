@@ -2,7 +2,7 @@
 //! check that they ship.
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::packages::{Packages, Packed};
+use sapwood_tests::packages::{PackagedFile, Packages};
 use sapwood_tests::process::{
     Child, CmdOutput, Properties, Sapwood, binary, free_port, run_checked, sapwood_command, signal,
     wait, wait_until_serving, workspace,
@@ -45,11 +45,11 @@ fn licences_are_listed_for_the_given_target() {
 fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
     let packages = packed();
     let files = packages.files().expect("the package's files");
-    let (manual, others): (Vec<Packed>, Vec<Packed>) =
+    let (manual, others): (Vec<PackagedFile>, Vec<PackagedFile>) =
         files.into_iter().partition(|file| file.path.starts_with("/usr/share/man/man1/sapwood"));
     assert!(manual.len() > 20, "manual pages are missing: {manual:?}");
     assert!(manual.iter().all(|page| page.mode == "-rw-r--r-- root/root"));
-    let (pages, others): (Vec<Packed>, Vec<Packed>) =
+    let (pages, others): (Vec<PackagedFile>, Vec<PackagedFile>) =
         others.into_iter().partition(|file| file.path.ends_with(".md"));
     assert!(pages.iter().any(|page| page.path == "/usr/share/doc/sapwood/operating/broker.md"));
     assert!(pages.iter().all(|page| page.mode == "-rw-r--r-- root/root"));

@@ -89,7 +89,7 @@ fn a_power_cut_of_all_brokers_during_a_network_partition_loses_nothing() {
     }
     for machine in machines.iter_mut() {
         machine.power_on(network).expect("restore the power");
-        machine.restart_alone().expect("the broker starts");
+        machine.restart_without_waiting().expect("the broker starts");
     }
     // Two brokers are enough, and the third is still cut off.
     chaos_test.resume(HEALED_MAX);

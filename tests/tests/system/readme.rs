@@ -20,7 +20,7 @@ fn the_commands_of_the_readme_work_in_every_order() {
 fn the_demo_runs_on_a_cluster_that_names_its_console() {
     Laptop::with_default_ports(|laptop| {
         let dev = laptop.start("dev -n 3 --demo");
-        assert_eq!(dev.fact("console"), "http://127.0.0.1:9644/");
+        assert_eq!(dev.banner_value("console"), "http://127.0.0.1:9644/");
         dev.stop();
         Reader::new(laptop).run_session("dev -n 3 --demo");
     });

@@ -134,7 +134,11 @@ impl Tier {
 
     /// Returns the log start offset. A log without remote segments starts at its local start.
     pub(super) fn start(&self, local_start: Offset) -> Offset {
-        if self.log.may_have_history() { self.log.start.min(local_start) } else { local_start }
+        if self.log.may_have_remote_only_records() {
+            self.log.start.min(local_start)
+        } else {
+            local_start
+        }
     }
 
     /// Returns the end of the known remote segments that cover the log from `from` on without a

@@ -20,7 +20,7 @@ use storage::journal::{DIR_NAME, Journal, JournalTask, Limits, LogId};
 use storage::log::{Log, LogConfig, OpenContext};
 use uuid::Uuid;
 
-use crate::support::{by, mem_disk, opening, read_all, tries_all_cases};
+use crate::support::{in_epoch, mem_disk, open_context, read_all, tries_all_cases};
 use crate::test_compact::compact;
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -123,8 +123,8 @@ impl Machine {
         let path = process.dir.create_partition(&partition(at))?;
         let journal = (&process.journal, LogId(self.below(u64::MAX) << 24));
         let topic_id = self.topics.map(|topics| TopicId(Uuid::from_u128(topics[at] + 2)));
-        let opening = OpenContext { topic_id, ..opening(false, Offset::ZERO) };
-        Ok(Log::open_journaled(&files, &path, config, opening, journal)?.0)
+        let open_context = OpenContext { topic_id, ..open_context(false, Offset::ZERO) };
+        Ok(Log::open_journaled(&files, &path, config, open_context, journal)?.0)
     }
 
     fn append(&mut self, process: &mut Process, at: usize, bytes: u64) -> Result {
@@ -138,7 +138,7 @@ impl Machine {
             &[],
         );
         self.written[at].insert(log.end_offset(), timestamp);
-        log.append_leader(vec![batch.build(Offset::ZERO)?], by(self.epoch))?;
+        log.append_leader(vec![batch.build(Offset::ZERO)?], in_epoch(self.epoch))?;
         Ok(())
     }
 
@@ -149,16 +149,16 @@ impl Machine {
             let bytes = 1 + self.below(500);
             self.append(process, at, bytes)?;
         }
-        let taken = process.journal(&process.tasks())?;
+        let journaled = process.journal(&process.tasks())?;
         self.acknowledge(process);
-        Ok(taken)
+        Ok(journaled)
     }
 
     fn acknowledge(&mut self, process: &Process) {
         self.acknowledged = std::array::from_fn(|at| process.logs[at].durable_offset());
     }
 
-    /// Performs one random operation, while the journal is about to take the records so far.
+    /// Performs one random operation, between the creation of the journal's tasks and their write.
     fn step(&mut self, process: &mut Process) -> Result {
         let at = self.below(LOGS as u64) as usize;
         self.append(process, at, 300)?;
@@ -348,9 +348,9 @@ fn a_file_that_is_removed_while_the_journal_runs_returns() {
     for name in ["000", "001", "002", "003"] {
         let mut machine = Machine::new(1);
         let mut process = machine.restart("new");
-        for lap in 0..4 {
+        for cycle in 0..4 {
             while machine.append_to_all(&mut process).expect(name) > 0 {}
-            if lap == 0 {
+            if cycle == 0 {
                 let path = Path::new("data").join(DIR_NAME).join(name);
                 machine.disk.remove_file(&path).expect("the file");
             }

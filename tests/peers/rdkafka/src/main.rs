@@ -13,7 +13,7 @@ use rdkafka::{Offset, TopicPartitionList};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-type Fault = Box<dyn std::error::Error>;
+type BoxError = Box<dyn std::error::Error>;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -38,7 +38,7 @@ impl Peer {
         config
     }
 
-    async fn create(&self, topic: &str, partitions: i32) -> Result<(), Fault> {
+    async fn create(&self, topic: &str, partitions: i32) -> Result<(), BoxError> {
         let admin: AdminClient<DefaultClientContext> = self.config().create()?;
         let wanted = [NewTopic::new(topic, partitions, TopicReplication::Fixed(1))];
         for result in admin.create_topics(&wanted, &AdminOptions::new()).await? {
@@ -52,7 +52,7 @@ impl Peer {
         topic: &str,
         lines: &[Line],
         settings: &[(&str, &str)],
-    ) -> Result<(), Fault> {
+    ) -> Result<(), BoxError> {
         let mut config = self.config();
         for (key, value) in settings {
             config.set(*key, *value);
@@ -76,7 +76,7 @@ impl Peer {
         Ok(producer.flush(Timeout::After(LIMIT))?)
     }
 
-    fn consumer(&self, topic: &str) -> Result<StreamConsumer, Fault> {
+    fn consumer(&self, topic: &str) -> Result<StreamConsumer, BoxError> {
         let mut config = self.config();
         config
             .set("group.id", topic)
@@ -87,7 +87,7 @@ impl Peer {
         Ok(consumer)
     }
 
-    async fn read_all(&self, topic: &str, lines: &[Line]) -> Result<(), Fault> {
+    async fn read_all(&self, topic: &str, lines: &[Line]) -> Result<(), BoxError> {
         let consumer = self.consumer(topic)?;
         let mut found = Found::new();
         while found.len() < lines.len() {
@@ -96,14 +96,14 @@ impl Peer {
         check(&found, lines)
     }
 
-    async fn round_trip(&self, topic: &str, settings: &[(&str, &str)]) -> Result<(), Fault> {
+    async fn round_trip(&self, topic: &str, settings: &[(&str, &str)]) -> Result<(), BoxError> {
         self.create(topic, 3).await?;
         self.produce(topic, &self.lines, settings).await?;
         self.read_all(topic, &self.lines).await
     }
 
     /// Two members share the partitions. One leaves, and the other reads the remaining records.
-    async fn group(&self, topic: &str) -> Result<(), Fault> {
+    async fn group(&self, topic: &str) -> Result<(), BoxError> {
         self.create(topic, 6).await?;
         let first = self.consumer(topic)?;
         let second = self.consumer(topic)?;
@@ -129,29 +129,29 @@ impl Peer {
         .await?
     }
 
-    async fn commit_resume(&self, topic: &str) -> Result<(), Fault> {
+    async fn commit_resume(&self, topic: &str) -> Result<(), BoxError> {
         self.create(topic, 1).await?;
         self.produce(topic, &self.lines, &[]).await?;
         let half = self.lines.len() / 2;
         {
             let consumer = self.consumer(topic)?;
             tokio::time::timeout(LIMIT, consumer.recv()).await??;
-            let mut place = TopicPartitionList::new();
-            place.add_partition_offset(topic, 0, Offset::Offset(half as i64))?;
+            let mut position = TopicPartitionList::new();
+            position.add_partition_offset(topic, 0, Offset::Offset(half as i64))?;
             consumer.unassign()?;
-            consumer.commit(&place, CommitMode::Sync)?;
+            consumer.commit(&position, CommitMode::Sync)?;
         }
         self.read_all(topic, &self.lines[half..]).await
     }
 
-    async fn transactions(&self, topic: &str) -> Result<(), Fault> {
+    async fn transactions(&self, topic: &str) -> Result<(), BoxError> {
         self.create(topic, 3).await?;
         let producer: FutureProducer = self.config().set("transactional.id", topic).create()?;
         producer.init_transactions(Duration::from_secs(10))?;
         Ok(())
     }
 
-    async fn run(&self, name: &str, topic: &str) -> Result<(), Fault> {
+    async fn run(&self, name: &str, topic: &str) -> Result<(), BoxError> {
         match name {
             "codec-none" => self.round_trip(topic, &[("compression.type", "none")]).await,
             "codec-gzip" => self.round_trip(topic, &[("compression.type", "gzip")]).await,
@@ -168,28 +168,28 @@ impl Peer {
     }
 }
 
-fn partitions(consumer: &StreamConsumer) -> Result<BTreeSet<i32>, Fault> {
+fn partitions(consumer: &StreamConsumer) -> Result<BTreeSet<i32>, BoxError> {
     Ok(consumer.assignment()?.elements().iter().map(|element| element.partition()).collect())
 }
 
-async fn poll(consumer: &StreamConsumer, found: &mut Found) -> Result<(), Fault> {
+async fn poll(consumer: &StreamConsumer, found: &mut Found) -> Result<(), BoxError> {
     match tokio::time::timeout(Duration::from_millis(50), consumer.recv()).await {
         Ok(message) => record_message(&message?, found),
         Err(_) => Ok(()),
     }
 }
 
-fn record_message(message: &BorrowedMessage<'_>, found: &mut Found) -> Result<(), Fault> {
+fn record_message(message: &BorrowedMessage<'_>, found: &mut Found) -> Result<(), BoxError> {
     let headers = message.headers().ok_or("a record without headers")?;
     let seq = headers.get_as::<str>(0)?.value.ok_or("a header without a value")?.parse()?;
     let text =
         |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
-    let place = (message.partition(), message.offset());
-    found.insert(place, (seq, text(message.key()), text(message.payload())));
+    let position = (message.partition(), message.offset());
+    found.insert(position, (seq, text(message.key()), text(message.payload())));
     Ok(())
 }
 
-fn check(found: &Found, lines: &[Line]) -> Result<(), Fault> {
+fn check(found: &Found, lines: &[Line]) -> Result<(), BoxError> {
     let mut sent: BTreeMap<usize, &Line> = lines.iter().map(|line| (line.seq, line)).collect();
     let mut last: BTreeMap<i32, usize> = BTreeMap::new();
     for (&(partition, offset), (seq, key, text)) in found {
@@ -206,7 +206,7 @@ fn check(found: &Found, lines: &[Line]) -> Result<(), Fault> {
     if sent.is_empty() { Ok(()) } else { Err(format!("{} records are missing", sent.len()).into()) }
 }
 
-fn lines(path: &str) -> Result<Vec<Line>, Fault> {
+fn lines(path: &str) -> Result<Vec<Line>, BoxError> {
     let text = std::fs::read_to_string(path)?;
     text.lines()
         .map(|row| {
@@ -218,7 +218,7 @@ fn lines(path: &str) -> Result<Vec<Line>, Fault> {
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), Fault> {
+async fn main() -> Result<(), BoxError> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     if let [command, bootstrap, topic, group, dir] = arguments.as_slice()
         && command == "serve"
@@ -232,7 +232,7 @@ async fn main() -> Result<(), Fault> {
     for name in names {
         match peer.run(name, &format!("{prefix}{name}")).await {
             Ok(()) => println!("ok {name}"),
-            Err(fault) => println!("fail {name} {}", fault.to_string().replace('\n', " ")),
+            Err(error) => println!("fail {name} {}", error.to_string().replace('\n', " ")),
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! A typical service. It takes the same arguments and writes the same files as `service.py`.
 
-use crate::{Fault, LIMIT};
+use crate::{BoxError, LIMIT};
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::message::Message;
@@ -10,7 +10,7 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
-pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Result<(), Fault> {
+pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Result<(), BoxError> {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", bootstrap);
     let producer: FutureProducer = config.clone().set("enable.idempotence", "true").create()?;

@@ -10,22 +10,22 @@ use std::env::var;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Fault;
+use super::BoxError;
 
 /// A deadline for connecting: without it, rskafka retries a rejected password forever.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-pub async fn client(bootstrap: &str) -> Result<Client, Fault> {
+pub async fn client(bootstrap: &str) -> Result<Client, BoxError> {
     let mut builder = ClientBuilder::new(vec![bootstrap.to_owned()]);
     if let Ok(authority) = var("PEER_CA") {
         builder = builder.tls_config(Arc::new(tls(&authority)?));
     }
     if let Ok(mechanism) = var("PEER_MECHANISM") {
-        let who = Credentials::new(var("PEER_USER")?, var("PEER_PASSWORD")?);
+        let credentials = Credentials::new(var("PEER_USER")?, var("PEER_PASSWORD")?);
         builder = builder.sasl_config(match mechanism.as_str() {
-            "SCRAM-SHA-256" => SaslConfig::ScramSha256(who),
-            "SCRAM-SHA-512" => SaslConfig::ScramSha512(who),
-            _ => SaslConfig::Plain(who),
+            "SCRAM-SHA-256" => SaslConfig::ScramSha256(credentials),
+            "SCRAM-SHA-512" => SaslConfig::ScramSha512(credentials),
+            _ => SaslConfig::Plain(credentials),
         });
     }
     if var("PEER_PROTOCOL").is_ok() {
@@ -35,7 +35,7 @@ pub async fn client(bootstrap: &str) -> Result<Client, Fault> {
     Ok(builder.build().await?)
 }
 
-fn tls(authority: &str) -> Result<ClientConfig, Fault> {
+fn tls(authority: &str) -> Result<ClientConfig, BoxError> {
     let mut trusted = RootCertStore::empty();
     trusted.add(CertificateDer::from_pem_file(authority)?)?;
     let config = ClientConfig::builder().with_root_certificates(trusted);

@@ -1,14 +1,14 @@
 //! rskafka: a minimal client in pure Rust. It has no consumer groups and reads partitions by
 //! offset.
 
-use rskafka::client::partition::{Compression, OffsetAt, UnknownTopicHandling};
 use rskafka::client::Client;
+use rskafka::client::partition::{Compression, OffsetAt, UnknownTopicHandling};
 use rskafka::record::{Record, RecordAndOffset};
 use std::collections::BTreeMap;
 
 mod access;
 
-type Fault = Box<dyn std::error::Error>;
+type BoxError = Box<dyn std::error::Error>;
 
 const PARTITIONS: i32 = 3;
 
@@ -36,7 +36,7 @@ async fn round_trip(
     lines: &[Line],
     topic: &str,
     compression: Compression,
-) -> Result<(), Fault> {
+) -> Result<(), BoxError> {
     client.controller_client()?.create_topic(topic, PARTITIONS, 1, 10_000).await?;
     for partition in 0..PARTITIONS {
         let own: Vec<&Line> =
@@ -58,7 +58,7 @@ async fn round_trip(
     Ok(())
 }
 
-fn check(sent: &[&Line], found: &[RecordAndOffset]) -> Result<(), Fault> {
+fn check(sent: &[&Line], found: &[RecordAndOffset]) -> Result<(), BoxError> {
     if sent.len() != found.len() {
         return Err(format!("{} of {} records were read back", found.len(), sent.len()).into());
     }
@@ -72,7 +72,7 @@ fn check(sent: &[&Line], found: &[RecordAndOffset]) -> Result<(), Fault> {
     Ok(())
 }
 
-async fn administration(client: &Client, lines: &[Line], topic: &str) -> Result<(), Fault> {
+async fn administration(client: &Client, lines: &[Line], topic: &str) -> Result<(), BoxError> {
     let controller = client.controller_client()?;
     controller.create_topic(topic, 1, 1, 10_000).await?;
     let partition = client.partition_client(topic, 0, UnknownTopicHandling::Retry).await?;
@@ -90,7 +90,7 @@ async fn administration(client: &Client, lines: &[Line], topic: &str) -> Result<
     Ok(())
 }
 
-async fn run(client: &Client, lines: &[Line], name: &str, topic: &str) -> Result<(), Fault> {
+async fn run(client: &Client, lines: &[Line], name: &str, topic: &str) -> Result<(), BoxError> {
     match name {
         "codec-none" => round_trip(client, lines, topic, Compression::NoCompression).await,
         "codec-gzip" => round_trip(client, lines, topic, Compression::Gzip).await,
@@ -102,7 +102,7 @@ async fn run(client: &Client, lines: &[Line], name: &str, topic: &str) -> Result
     }
 }
 
-fn lines(path: &str) -> Result<Vec<Line>, Fault> {
+fn lines(path: &str) -> Result<Vec<Line>, BoxError> {
     let text = std::fs::read_to_string(path)?;
     text.lines()
         .map(|row| {
@@ -114,7 +114,7 @@ fn lines(path: &str) -> Result<Vec<Line>, Fault> {
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<(), Fault> {
+async fn main() -> Result<(), BoxError> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [bootstrap, path, prefix, names @ ..] = arguments.as_slice() else {
         return Err("BOOTSTRAP LINES PREFIX SCENARIO...".into());
@@ -128,7 +128,7 @@ async fn main() -> Result<(), Fault> {
         };
         match outcome {
             Ok(()) => println!("ok {name}"),
-            Err(fault) => println!("fail {name} {}", fault.to_string().replace('\n', " ")),
+            Err(error) => println!("fail {name} {}", error.to_string().replace('\n', " ")),
         }
     }
     Ok(())

@@ -48,12 +48,12 @@ impl Releases {
         let bootstrap = broker.bootstrap();
         run_sapwood(&bootstrap, "user create ada --password secret")?;
         let versions: Vec<&str> = self.versions.split_whitespace().collect();
-        let faults: Vec<String> = versions
+        let failures: Vec<String> = versions
             .chunks(self.program.releases_per_process())
             .filter_map(|versions| self.run(versions, &bootstrap, &address).err())
             .map(|error| format!("{error:#}"))
             .collect();
-        ensure!(faults.is_empty(), "{}\n{}", broker.output_tail(), faults.join("\n\n"));
+        ensure!(failures.is_empty(), "{}\n{}", broker.output_tail(), failures.join("\n\n"));
         page::check(self)
     }
 

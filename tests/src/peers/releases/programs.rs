@@ -114,8 +114,8 @@ fn go(name: &str, module: &str, releases: &Releases, version: &str) -> Result<Co
     let mut files = vec![("go.mod".to_owned(), format!("module peer\ngo 1.24\n{requires}"))];
     let steps =
         releases.steps_of(version).into_iter().map(|step| (releases.name, step.to_string()));
-    for (folder, stem) in steps.chain([("go", "main".into()), (releases.name, "client".into())]) {
-        let source = commands::sources(&format!("releases/{folder}/{stem}.go"));
+    for (subdir, stem) in steps.chain([("go", "main".into()), (releases.name, "client".into())]) {
+        let source = commands::sources(&format!("releases/{subdir}/{stem}.go"));
         if source.exists() {
             let text = fs::read_to_string(source).context("read a Go source")?;
             files.push((format!("{stem}.go"), text.replace(module, path)));

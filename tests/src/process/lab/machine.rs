@@ -29,14 +29,14 @@ pub struct Machine {
 }
 
 /// A machine whose broker has not been started yet.
-pub(super) struct Bare {
+pub(super) struct UnstartedMachine {
     host: Host,
     disk: Disk,
     namespaces: Namespaces,
     pub(super) properties: Properties,
 }
 
-impl Bare {
+impl UnstartedMachine {
     pub(super) fn new(dir: &Path, host: Host, namespaces: Namespaces) -> Result<Self> {
         let disk = Disk::new(dir, host, &namespaces, DISK_MEGABYTES)?;
         let home = dir.join(format!("broker-{}", host.0));
@@ -65,8 +65,8 @@ impl Bare {
 
 impl Machine {
     /// Runs a function on this machine, as [`Namespaces::run`] does.
-    pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
-        self.namespaces.run(act)
+    pub fn run<T: Send>(&self, action: impl FnOnce() -> T + Send) -> T {
+        self.namespaces.run(action)
     }
 
     /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block
@@ -84,8 +84,8 @@ impl Machine {
 
     /// Like [`Machine::restart`], but does not wait: a broker that cannot reach a controller never
     /// becomes ready.
-    pub fn restart_alone(&mut self) -> Result<()> {
-        self.namespaces.run(|| self.broker.restart_alone())
+    pub fn restart_without_waiting(&mut self) -> Result<()> {
+        self.namespaces.run(|| self.broker.restart_without_waiting())
     }
 
     /// Stops the process without ending it, like a virtual machine that is being migrated.

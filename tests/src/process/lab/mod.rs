@@ -26,7 +26,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, anyhow, ensure};
 
-use self::machine::{Bare, CONTROLLERS};
+use self::machine::{CONTROLLERS, UnstartedMachine};
 use super::loop_fs::may_mount;
 use super::{Child, CmdOutput, Properties, binary};
 
@@ -52,11 +52,11 @@ pub struct Lab {
 impl Lab {
     /// Starts this many brokers, each with a replica of every partition.
     pub fn start(count: u8, change: fn(Host, &mut Properties)) -> Result<Self> {
-        let (mut lab, bare) = Self::prepare(count, change)?;
+        let (mut lab, unstarted) = Self::prepare(count, change)?;
         // Start them in parallel: none of them is ready until a majority is running.
         lab.machines = std::thread::scope(|scope| {
             let starting: Vec<_> =
-                bare.into_iter().map(|bare| scope.spawn(|| bare.start())).collect();
+                unstarted.into_iter().map(|unstarted| scope.spawn(|| unstarted.start())).collect();
             let joined = starting.into_iter().map(|thread| {
                 thread.join().unwrap_or_else(|_| Err(anyhow!("a broker's thread panicked")))
             });
@@ -72,15 +72,18 @@ impl Lab {
         change: fn(Host, &mut Properties),
         launch: impl Fn(&Properties) -> Result<Child> + Sync,
     ) -> Result<Self> {
-        let (mut lab, bare) = Self::prepare(count, change)?;
-        for machine in bare {
+        let (mut lab, unstarted) = Self::prepare(count, change)?;
+        for machine in unstarted {
             lab.other_brokers.push(machine.launch(&launch)?);
         }
         Ok(lab)
     }
 
     /// Creates the network, and the machines without their brokers.
-    fn prepare(count: u8, change: fn(Host, &mut Properties)) -> Result<(Self, Vec<Bare>)> {
+    fn prepare(
+        count: u8,
+        change: fn(Host, &mut Properties),
+    ) -> Result<(Self, Vec<UnstartedMachine>)> {
         is_allowed().context("this test needs root, loop devices and namespaces")?;
         // Build the binary first if necessary: that needs the outside network.
         binary()?;
@@ -92,16 +95,18 @@ impl Lab {
         let mut machines = Vec::new();
         let mut addresses = Vec::new();
         for host in (1..=count).map(Host) {
-            let mut bare = Bare::new(namespace_init.dir(), host, network.connect(host)?)?;
-            bare.properties
+            let mut unstarted =
+                UnstartedMachine::new(namespace_init.dir(), host, network.connect(host)?)?;
+            unstarted
+                .properties
                 .set("controller.quorum.bootstrap.servers", "")
                 .set("controller.quorum.voters", &voters)
                 .set("default.replication.factor", &count.to_string())
                 .set("offsets.topic.replication.factor", &count.to_string())
                 .set("min.insync.replicas", &(count / 2 + 1).to_string());
-            change(host, &mut bare.properties);
-            addresses.push(bare.properties.address().to_string());
-            machines.push(bare);
+            change(host, &mut unstarted.properties);
+            addresses.push(unstarted.properties.address().to_string());
+            machines.push(unstarted);
         }
         let lab = Self {
             machines: Vec::new(),

@@ -48,11 +48,11 @@ impl Namespaces {
     }
 
     /// Runs a function in these namespaces. The function may start processes, but not threads.
-    pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
+    pub fn run<T: Send>(&self, action: impl FnOnce() -> T + Send) -> T {
         thread::scope(|scope| {
             let inside = scope.spawn(|| {
                 self.enter().expect("the namespaces exist while the init process runs");
-                act()
+                action()
             });
             inside.join().unwrap_or_else(|panic| resume_unwind(panic))
         })
@@ -89,7 +89,7 @@ fn new_network() -> io::Result<File> {
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn unshare(what: libc::c_int) -> io::Result<()> {
     // SAFETY: unshare(2) touches no memory of ours, and affects only the calling thread.
-    done(unsafe { libc::unshare(what) })
+    check_return_code(unsafe { libc::unshare(what) })
 }
 
 #[cfg(target_os = "linux")]
@@ -97,10 +97,10 @@ fn unshare(what: libc::c_int) -> io::Result<()> {
 fn set(namespace: &File, kind: libc::c_int) -> io::Result<()> {
     // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the duration of the
     // call.
-    done(unsafe { libc::setns(namespace.as_raw_fd(), kind) })
+    check_return_code(unsafe { libc::setns(namespace.as_raw_fd(), kind) })
 }
 
 #[cfg(target_os = "linux")]
-fn done(code: libc::c_int) -> io::Result<()> {
+fn check_return_code(code: libc::c_int) -> io::Result<()> {
     if code == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }

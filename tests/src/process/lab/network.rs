@@ -104,8 +104,8 @@ impl Network {
 
     /// Cuts these directions, and restores all others.
     pub fn cut(&mut self, flows: BTreeSet<Flow>) -> Result<()> {
-        let rule = |does: &str, (from, to): &Flow| {
-            format!("ip rule {does} from {} to {} blackhole\n", from.ip(), to.ip())
+        let rule = |verb: &str, (from, to): &Flow| {
+            format!("ip rule {verb} from {} to {} blackhole\n", from.ip(), to.ip())
         };
         let heals = self.cut.difference(&flows).map(|flow| rule("delete", flow));
         let breaks = flows.difference(&self.cut).map(|flow| rule("add", flow));
@@ -171,9 +171,9 @@ impl Network {
     /// Disconnects a host that has lost its power, or connects it again.
     pub(super) fn set_power(&mut self, host: Host, is_on: bool) -> Result<()> {
         let changes = if is_on { self.dead.remove(&host) } else { self.dead.insert(host) };
-        let does = if is_on { "delete" } else { "add" };
+        let verb = if is_on { "delete" } else { "add" };
         let ip = host.ip();
-        let rules = format!("ip rule {does} from {ip} blackhole\nip rule {does} to {ip} blackhole");
+        let rules = format!("ip rule {verb} from {ip} blackhole\nip rule {verb} to {ip} blackhole");
         if changes { self.shell(&rules) } else { Ok(()) }
     }
 

@@ -18,12 +18,12 @@ pub(in crate::sim) struct Position {
 }
 
 impl Position {
-    /// Returns the place of a record.
+    /// Returns the position of a record.
     pub(in crate::sim) fn of(record: &Record) -> Self {
         Self { epoch: record.leader_epoch, offset: record.offset }
     }
 
-    /// Returns the place of the original record, which is stored in the key of its copy.
+    /// Returns the position of the original record, which is stored in the key of its copy.
     pub(in crate::sim) fn of_original(copy: &Record) -> Option<Self> {
         let (epoch, offset) = std::str::from_utf8(copy.key.as_deref()?).ok()?.split_once('.')?;
         Some(Self { epoch: LeaderEpoch(epoch.parse().ok()?), offset: Offset(offset.parse().ok()?) })
@@ -67,18 +67,20 @@ fn unexpected(evidence: &Evidence<'_>) -> Option<Violation> {
     })
 }
 
-fn violation(of: &Copied) -> Option<Violation> {
-    let there: BTreeSet<Position> = of.originals.iter().copied().collect();
+fn violation(copied: &Copied) -> Option<Violation> {
+    let originals_set: BTreeSet<Position> = copied.originals.iter().copied().collect();
     let copies: Vec<Position> =
-        of.copies.iter().copied().filter(|one| there.contains(one)).collect();
-    let same = copies.iter().zip(&of.originals).take_while(|(copy, original)| copy == original);
+        copied.copies.iter().copied().filter(|one| originals_set.contains(one)).collect();
+    let same = copies.iter().zip(&copied.originals).take_while(|(copy, original)| copy == original);
     let at = same.count();
-    if at == copies.len().max(of.originals.len()) {
+    if at == copies.len().max(copied.originals.len()) {
         return None;
     }
-    let say = |place: Option<&Position>| place.map_or_else(|| "none".into(), Position::to_string);
-    let wanted = say(of.originals.get(at));
-    let found = say(copies.get(at));
-    let found = format!("after {at} of {}, {found} was copied instead of {wanted}", of.partition);
+    let describe =
+        |position: Option<&Position>| position.map_or_else(|| "none".into(), Position::to_string);
+    let wanted = describe(copied.originals.get(at));
+    let found = describe(copies.get(at));
+    let found =
+        format!("after {at} of {}, {found} was copied instead of {wanted}", copied.partition);
     Some(Violation { guarantee: "each record is copied once, in order", found })
 }

@@ -29,7 +29,7 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
         }
         Generations::PerCluster => interleaved_commits(evidence, &commits),
     };
-    violations.extend(commits_that_went_back(evidence, group, &commits));
+    violations.extend(regressed_commits(evidence, group, &commits));
     violations
 }
 
@@ -40,10 +40,10 @@ struct Commit<'a> {
     position: usize,
     requested_at: Duration,
     /// The latest time at which it could have taken effect.
-    settled: Duration,
+    applied_by: Duration,
     /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the
     /// coordinator still accepts the request if the generation has not changed.
-    repeated: Duration,
+    delayed_until: Duration,
     is_accepted: bool,
     generation: i32,
     member: u32,
@@ -59,8 +59,8 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
             Event::Commits { member, generation, offsets } => commits.push(Commit {
                 position,
                 requested_at: timed.at,
-                settled: timed.at + IN_FLIGHT_MAX,
-                repeated: Duration::ZERO,
+                applied_by: timed.at + IN_FLIGHT_MAX,
+                delayed_until: Duration::ZERO,
                 is_accepted: false,
                 generation: *generation,
                 member: *member,
@@ -69,20 +69,20 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
             Event::Committed { member, refused: None } => {
                 let last = commits.iter_mut().rfind(|commit| commit.member == *member);
                 if let Some(commit) = last {
-                    (commit.settled, commit.is_accepted) = (timed.at, true);
+                    (commit.applied_by, commit.is_accepted) = (timed.at, true);
                 }
             }
             _ => {}
         }
     }
     for timed in evidence.events {
-        let Event::Stalled(lasts) = timed.event else { continue };
-        let end = timed.at + lasts + Duration::from_secs(1);
+        let Event::Stalled(duration) = timed.event else { continue };
+        let end = timed.at + duration + Duration::from_secs(1);
         let overlaps = |one: &&mut Commit<'_>| {
-            one.requested_at < end && timed.at <= one.settled.max(one.repeated)
+            one.requested_at < end && timed.at <= one.applied_by.max(one.delayed_until)
         };
         for one in commits.iter_mut().filter(overlaps) {
-            one.repeated = one.repeated.max(end);
+            one.delayed_until = one.delayed_until.max(end);
         }
     }
     commits
@@ -97,8 +97,8 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
     for timed in evidence.events {
         match &timed.event {
             Event::Committed { member, refused } if group.members.contains(member) => {
-                let Some(why) = refused else { break };
-                if why.contains(ErrorCode::GroupIdNotFound.name()) {
+                let Some(reason) = refused else { break };
+                if reason.contains(ErrorCode::GroupIdNotFound.name()) {
                     at = timed.at;
                 }
             }
@@ -222,10 +222,10 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
         let mut between = accepted().filter(|other| {
             other.member != commit.member
                 && other.position > assigned
-                && other.settled < commit.requested_at
+                && other.applied_by < commit.requested_at
         });
         between.find_map(|other| {
-            let partition = commit.offsets.keys().find(|of| other.offsets.contains_key(*of))?;
+            let partition = commit.offsets.keys().find(|key| other.offsets.contains_key(*key))?;
             let found = format!(
                 "at {:.3} s member {} committed for {partition}, although member {} had done so since its assignment",
                 commit.requested_at.as_secs_f64(),
@@ -241,7 +241,7 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
 /// Finds fetched offsets that are older than the last commit known to have taken effect. In a
 /// cluster, a former coordinator that is cut off from the other nodes returns stale offsets until
 /// it learns of its successor, as in Kafka. It cannot commit anything.
-fn commits_that_went_back(
+fn regressed_commits(
     evidence: &Evidence<'_>,
     group: &Group,
     commits: &[Commit<'_>],
@@ -255,29 +255,29 @@ fn commits_that_went_back(
             continue;
         }
         for partition in evidence.logs.keys() {
-            let of = |commit: &Commit<'_>| commit.offsets.get(partition).copied();
-            let before = commits.iter().filter(|commit| of(commit).is_some());
-            let sure = before.clone().filter(|commit| {
-                commit.is_accepted && commit.settled + evidence.takeover < *requested_at
+            let offset_in = |commit: &Commit<'_>| commit.offsets.get(partition).copied();
+            let before = commits.iter().filter(|commit| offset_in(commit).is_some());
+            let known_applied = before.clone().filter(|commit| {
+                commit.is_accepted && commit.applied_by + evidence.takeover < *requested_at
             });
-            let newest = sure.max_by_key(|commit| commit.requested_at);
+            let newest = known_applied.max_by_key(|commit| commit.requested_at);
             let fetched = offsets.get(partition).copied();
-            let stands = |commit: &Commit<'_>| {
-                of(commit) == fetched
+            let may_be_current = |commit: &Commit<'_>| {
+                offset_in(commit) == fetched
                     && commit.requested_at <= timed.at
                     && newest.is_none_or(|newest| {
-                        commit.settled.max(commit.repeated) >= newest.requested_at
+                        commit.applied_by.max(commit.delayed_until) >= newest.requested_at
                     })
             };
             let is_right = match fetched {
                 None => newest.is_none(),
-                Some(_) => before.clone().any(stands),
+                Some(_) => before.clone().any(may_be_current),
             };
             if !is_right {
                 let found = format!(
                     "at {:.3} s the committed offset of {partition} was {fetched:?} after {:?} had been committed",
                     timed.at.as_secs_f64(),
-                    newest.and_then(of)
+                    newest.and_then(offset_in)
                 );
                 violations.push(Violation { guarantee: "committed offsets never go back", found });
             }

@@ -35,12 +35,12 @@ fn is_final(acknowledge_type: AcknowledgeType) -> bool {
 }
 
 /// Checks the size of the responses that a poll has returned.
-pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], asked: i32) {
+pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], requested: i32) {
     let request = |it: &Delivery| (it.leader, it.requested_at);
     for response in polled.chunk_by(|one, next| request(one) == request(next)) {
-        if response.len() > asked.unsigned_abs() as usize {
+        if response.len() > requested.unsigned_abs() as usize {
             world.record_violation(format!(
-                "a worker asks for {asked} records, and gets {}",
+                "a worker asks for {requested} records, and gets {}",
                 response.len()
             ));
         }
@@ -51,7 +51,7 @@ impl Model {
     /// Records a delivery. A request from before the confirmation may have been answered before it,
     /// too.
     pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
-        let of = &record.partition;
+        let topic_partition = &record.partition;
         let position = Position::of(record);
         let new = Entry {
             delivered_at: Instant::now(),
@@ -62,13 +62,13 @@ impl Model {
         if self
             .0
             .lock()
-            .entry((of.clone(), position))
+            .entry((topic_partition.clone(), position))
             .or_insert(new)
             .confirmed_at
             .is_some_and(|at| at < requested_at)
         {
             world.record_violation(format!(
-                "{position} of {of} is delivered again after its acknowledgement was confirmed"
+                "{position} of {topic_partition} is delivered again after its acknowledgement was confirmed"
             ));
         }
     }
@@ -87,12 +87,15 @@ impl Model {
 
     pub(in crate::sim) fn confirm(
         &self,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         position: Position,
         acknowledge_type: AcknowledgeType,
     ) {
-        if let Some(entry) =
-            self.0.lock().get_mut(&(of.clone(), position)).filter(|_| is_final(acknowledge_type))
+        if let Some(entry) = self
+            .0
+            .lock()
+            .get_mut(&(topic_partition.clone(), position))
+            .filter(|_| is_final(acknowledge_type))
         {
             entry.confirmed_at.get_or_insert_with(Instant::now);
         }
@@ -114,7 +117,7 @@ impl Model {
                 .as_ref()?;
             std::str::from_utf8(value).ok()?.parse::<i64>().ok()
         };
-        let dead: BTreeSet<_> = dead_letters
+        let dead_lettered: BTreeSet<_> = dead_letters
             .iter()
             .filter_map(|dead_letter| {
                 header(dead_letter, "partition").zip(header(dead_letter, "offset"))
@@ -123,13 +126,15 @@ impl Model {
         let entries = self.0.lock();
         let mut decided = BTreeMap::new();
         log.iter().find_map(|record| {
-            let of = &record.partition;
+            let topic_partition = &record.partition;
             let position = Position::of(record);
-            let entry = entries.get(&(of.clone(), position));
+            let entry = entries.get(&(topic_partition.clone(), position));
             let Some((entry, decided_at)) =
                 entry.and_then(|entry| Some((entry, entry.decided_at?)))
             else {
-                return Some(format!("the share group has skipped {position} of {of}"));
+                return Some(format!(
+                    "the share group has skipped {position} of {topic_partition}"
+                ));
             };
             let earlier = record
                 .key
@@ -137,13 +142,16 @@ impl Model {
                 .filter(|_| has_key_order)
                 .and_then(|key| decided.insert(key, decided_at));
             if !entry.is_accepted
-                && !dead.contains(&(of.partition.get().into(), record.offset.get()))
+                && !dead_lettered
+                    .contains(&(topic_partition.partition.get().into(), record.offset.get()))
             {
-                return Some(format!("{position} of {of} was rejected, but has no dead letter"));
+                return Some(format!(
+                    "{position} of {topic_partition} was rejected, but has no dead letter"
+                ));
             }
-            earlier
-                .filter(|at| entry.delivered_at < *at)
-                .map(|_| format!("{position} of {of} has overtaken a record with its key"))
+            earlier.filter(|at| entry.delivered_at < *at).map(|_| {
+                format!("{position} of {topic_partition} has overtaken a record with its key")
+            })
         })
     }
 }

@@ -26,19 +26,19 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     violations
 }
 
-fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
+fn check_reader(evidence: &Evidence<'_>, reader_id: u32) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut views: BTreeMap<&TopicPartition, Seen> = BTreeMap::new();
     for timed in evidence.events {
         let Event::Read { reader, partition, offset, record_id } = &timed.event else { continue };
-        if *reader != who {
+        if *reader != reader_id {
             continue;
         }
         let seen = views.entry(partition).or_default();
         let expected = seen.last_key_value().map_or(Offset::ZERO, |(last, _)| last.next());
         if *offset > expected && !is_compacted(partition) {
             let found = format!(
-                "reader {who} skipped from {partition}@{expected} to {offset} at {:.3} s",
+                "reader {reader_id} skipped from {partition}@{expected} to {offset} at {:.3} s",
                 timed.at.as_secs_f64()
             );
             violations.push(Violation { guarantee: GUARANTEE, found });
@@ -46,12 +46,14 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
         seen.split_off(offset);
         seen.insert(*offset, *record_id);
     }
-    for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
+    for (partition, content) in
+        evidence.logs.iter().filter(|(topic_partition, _)| !is_compacted(topic_partition))
+    {
         let seen = views.remove(partition).unwrap_or_default();
         for (offset, record_id) in &content.records {
             if seen.get(offset) != Some(record_id) {
                 let found = format!(
-                    "reader {who} read {:?} at {partition}@{offset}, but the log has {record_id:?}",
+                    "reader {reader_id} read {:?} at {partition}@{offset}, but the log has {record_id:?}",
                     seen.get(offset)
                 );
                 violations.push(Violation { guarantee: GUARANTEE, found });
@@ -80,7 +82,9 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
                 .push(Violation { guarantee: "a careful group reads no record twice", found });
         }
     }
-    for (partition, content) in evidence.logs.iter().filter(|(of, _)| !is_compacted(of)) {
+    for (partition, content) in
+        evidence.logs.iter().filter(|(topic_partition, _)| !is_compacted(topic_partition))
+    {
         let missed = content
             .records
             .iter()

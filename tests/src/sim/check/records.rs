@@ -23,7 +23,7 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
         let found = if is_compacted(record.partition) {
             is_covered(record, content)
         } else {
-            is_there(record, content)
+            is_in_log(record, content)
         };
         if !found {
             let Acknowledged { record_id, partition, offset } = record;
@@ -44,7 +44,7 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
 fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
     let is_loss = |event: &Event| matches!(event, Event::UnsyncedLost(_));
     let last_loss = evidence.events.iter().rposition(|timed| is_loss(&timed.event));
-    let still_counts =
+    let is_still_guaranteed =
         |(at, record_id): (usize, RecordId)| match evidence.guarantees.get(&record_id.writer) {
             Some(Guarantee::UntilPowerCut) => last_loss.is_none_or(|loss| at > loss),
             Some(Guarantee::Once | Guarantee::AtLeastOnce) => true,
@@ -52,7 +52,9 @@ fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
         };
     let events = evidence.events.iter().enumerate();
     let records = events.filter_map(|(at, timed)| match &timed.event {
-        Event::Acknowledged { record_id, partition, offset } if still_counts((at, *record_id)) => {
+        Event::Acknowledged { record_id, partition, offset }
+            if is_still_guaranteed((at, *record_id)) =>
+        {
             Some(Acknowledged { record_id: *record_id, partition, offset: *offset })
         }
         _ => None,
@@ -60,7 +62,7 @@ fn acknowledged<'a>(evidence: &'a Evidence<'_>) -> Vec<Acknowledged<'a>> {
     records.collect()
 }
 
-fn is_there(record: &Acknowledged<'_>, content: &Content) -> bool {
+fn is_in_log(record: &Acknowledged<'_>, content: &Content) -> bool {
     match record.offset {
         Some(offset) => content.records.get(&offset) == Some(&Some(record.record_id)),
         None => content.records.values().any(|record_id| *record_id == Some(record.record_id)),
@@ -96,8 +98,8 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
     for (partition, content) in &evidence.logs {
         for (offset, record_id) in &content.records {
             let Some(record_id) = record_id else { continue };
-            let place = (partition, *offset);
-            if let Some((other, at)) = seen.insert(*record_id, place)
+            let position = (partition, *offset);
+            if let Some((other, at)) = seen.insert(*record_id, position)
                 && evidence.guarantees.get(&record_id.writer) == Some(&Guarantee::Once)
             {
                 let found = format!("{record_id} is at {other}@{at} and at {partition}@{offset}");

@@ -33,7 +33,7 @@ struct Copier {
 }
 
 /// True if a copier can continue.
-type Alive = bool;
+type CanContinue = bool;
 
 /// Copies until `done` is true. Sometimes the copier dies, and comes back with the same
 /// `transactional.id`.
@@ -41,21 +41,21 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
     for incarnation in 0.. {
         let mut copier = Copier::begin(&world, id, incarnation);
         let steps = copier.rng.random_range(10..60);
-        let mut is_alive = copier.producer.init_transactions().await.is_ok();
+        let mut can_continue = copier.producer.init_transactions().await.is_ok();
         for _ in 0..steps {
             if *done.borrow_and_update() {
                 let _ = copier.consumer.close().await;
                 return;
             }
-            if !is_alive {
+            if !can_continue {
                 break;
             }
-            is_alive = copier.step(&world, id).await;
+            can_continue = copier.step(&world, id).await;
             sleep(Duration::from_millis(copier.rng.random_range(0..400))).await;
         }
         // A copier that cannot continue leaves the group. A healthy copier either leaves it or
         // disappears without notice.
-        if !is_alive || copier.rng.random() {
+        if !can_continue || copier.rng.random() {
             let _ = copier.consumer.close().await;
         }
         sleep(Duration::from_millis(500)).await;
@@ -78,7 +78,7 @@ impl Copier {
         Self { consumer, producer, rng, stale: None }
     }
 
-    async fn step(&mut self, world: &World, id: u32) -> Alive {
+    async fn step(&mut self, world: &World, id: u32) -> CanContinue {
         let polled = match self.consumer.poll(Duration::from_millis(400)).await {
             Ok(polled) => polled,
             Err(error) => {
@@ -99,9 +99,9 @@ impl Copier {
             return true;
         }
         let copied = async { self.transact(&polled, &group?).await }.await;
-        let Err(why) = copied else { return self.copy_stale().await };
-        world.log_event(Event::Note(format!("copier {id} aborts: {why}")));
-        let is_alive = self.abort().await;
+        let Err(error) = copied else { return self.copy_stale().await };
+        world.log_event(Event::Note(format!("copier {id} aborts: {error}")));
+        let can_continue = self.abort().await;
         // Read the records again, unless their partitions were revoked.
         let mut partitions = BTreeSet::new();
         for record in &polled {
@@ -109,12 +109,12 @@ impl Copier {
                 self.consumer.read_again(record);
             }
         }
-        is_alive
+        can_continue
     }
 
     /// Tries to copy the stale records. The group coordinator must reject their offset commit
     /// (KIP-447).
-    async fn copy_stale(&mut self) -> Alive {
+    async fn copy_stale(&mut self) -> CanContinue {
         let Some((polled, group)) = self.stale.take() else { return true };
         self.transact(&polled, &group).await.is_ok() || self.abort().await
     }
@@ -152,7 +152,7 @@ impl Copier {
         }
     }
 
-    async fn abort(&mut self) -> Alive {
+    async fn abort(&mut self) -> CanContinue {
         loop {
             match self.producer.abort_transaction().await {
                 Err(error) if error.is_retriable() => sleep(Duration::from_secs(1)).await,

@@ -140,7 +140,9 @@ impl Member {
     async fn commit(&mut self) {
         let Some(generation) = self.consumer.generation() else { return };
         let partitions = self.consumer.assignment();
-        let at = |of| Some((Clone::clone(of), self.consumer.position(of)?));
+        let at = |topic_partition| {
+            Some((Clone::clone(topic_partition), self.consumer.position(topic_partition)?))
+        };
         let offsets = partitions.iter().filter_map(at).collect();
         self.world.log_event(Event::Commits { member: self.id, generation, offsets });
         let refused = self.consumer.commit().await.err().map(|error| error.to_string());

@@ -48,7 +48,7 @@ pub(in crate::sim) enum Action {
     ChangeFetchers,
 }
 
-/// The actions that a plan draws from. It adds the others by itself.
+/// The actions that a plan draws from. The plan adds the other actions separately.
 pub(in crate::sim) const ACTIONS: &[Action] = &[
     Action::Reassign,
     Action::Bounce,
@@ -100,11 +100,11 @@ pub(in crate::sim) async fn operate(
         sleep(Duration::from_millis(operator.rng.random_range(0..=pause))).await;
         operator.act().await;
     }
-    if timeout(TIMEOUT, operator.settle()).await.is_err() {
-        let without = operator.without_replicas();
-        operator
-            .world
-            .record_violation(format!("not all partitions get their replicas in sync: {without}"));
+    if timeout(TIMEOUT, operator.restore_all_replicas()).await.is_err() {
+        let missing_replicas = operator.describe_missing_replicas();
+        operator.world.record_violation(format!(
+            "not all partitions get their replicas in sync: {missing_replicas}"
+        ));
     }
     operator.check_trimmed().await;
 }
@@ -117,8 +117,8 @@ pub(in crate::sim) async fn elect_uncleanly(world: World) {
         sleep(ELECTION_DELAY).await;
         let image = world.metadata.image();
         let mut lost = world.durability.at_risk();
-        lost.retain(|of| {
-            let partition = image.partition(&of.topic, of.partition);
+        lost.retain(|topic_partition| {
+            let partition = image.partition(&topic_partition.topic, topic_partition.partition);
             partition.is_some_and(|one| one.isr.is_empty() && one.eligible.is_empty())
         });
         if !lost.is_empty() {
@@ -143,7 +143,10 @@ impl Operator {
             }
             Action::Bounce => self.bounce().await,
             Action::Cancel => {
-                let targets = self.some_partitions().into_iter().map(|of| (of, None));
+                let targets = self
+                    .some_partitions()
+                    .into_iter()
+                    .map(|topic_partition| (topic_partition, None));
                 self.change(targets.collect()).await;
             }
             Action::ElectPreferred => {
@@ -175,10 +178,10 @@ impl Operator {
     }
 
     async fn reassign(&mut self) {
-        let targets = self.some_partitions().into_iter().map(|of| {
+        let targets = self.some_partitions().into_iter().map(|topic_partition| {
             self.brokers.shuffle(&mut self.rng);
             let count = self.rng.random_range(self.plan.replicas_min..=self.brokers.len());
-            (of, Some(self.brokers[..count].to_vec()))
+            (topic_partition, Some(self.brokers[..count].to_vec()))
         });
         let targets = targets.collect();
         self.change(targets).await;
@@ -187,13 +190,19 @@ impl Operator {
     async fn bounce(&mut self) {
         let partitions = self.some_partitions();
         self.brokers.shuffle(&mut self.rng);
-        let to =
-            |ids: &[NodeId]| partitions.iter().map(|of| (of.clone(), Some(ids.to_vec()))).collect();
+        let to = |ids: &[NodeId]| {
+            partitions
+                .iter()
+                .map(|topic_partition| (topic_partition.clone(), Some(ids.to_vec())))
+                .collect()
+        };
         self.change(to(&self.brokers[1..])).await;
         let limit = Instant::now() + Duration::from_secs(2);
-        let is_moving = |of: &TopicPartition| {
+        let is_moving = |topic_partition: &TopicPartition| {
             let image = self.world.metadata.image();
-            image.partition(&of.topic, of.partition).is_some_and(|one| !one.reassignment.is_none())
+            image
+                .partition(&topic_partition.topic, topic_partition.partition)
+                .is_some_and(|one| !one.reassignment.is_none())
         };
         while Instant::now() < limit && partitions.iter().any(is_moving) {
             sleep(Duration::from_millis(10)).await;
@@ -206,7 +215,9 @@ impl Operator {
         let dirs: Vec<String> =
             self.world.shape.dirs().map(|dir| dir.display().to_string()).collect();
         let partitions = self.some_partitions().into_iter();
-        let target = |of| (of, dirs.choose(&mut self.rng).expect("not empty").clone());
+        let target = |topic_partition| {
+            (topic_partition, dirs.choose(&mut self.rng).expect("not empty").clone())
+        };
         let targets: BTreeMap<_, _> = partitions.map(target).collect();
         let rate =
             [20_000, 200_000, i64::MAX].choose(&mut self.rng).expect("not empty").to_string();
@@ -230,12 +241,12 @@ impl Operator {
     }
 
     async fn change(&self, targets: Vec<(TopicPartition, Target)>) {
-        let moves = targets.iter().map(|(of, replicas)| match replicas {
+        let moves = targets.iter().map(|(topic_partition, replicas)| match replicas {
             Some(replicas) => {
                 let ids: Vec<String> = replicas.iter().map(ToString::to_string).collect();
-                format!("{of} to {}", ids.join(","))
+                format!("{topic_partition} to {}", ids.join(","))
             }
-            None => format!("{of} back to where it was"),
+            None => format!("{topic_partition} back to where it was"),
         });
         self.log_event(&format!("reassigns {}", moves.collect::<Vec<_>>().join(", ")));
         let is_single =
@@ -248,52 +259,62 @@ impl Operator {
     /// Deletes the records before an acknowledged one, in some partitions of the `metrics` topic.
     async fn trim(&mut self) {
         let mut before = BTreeMap::new();
-        for of in self.some_partitions().into_iter().filter(|of| &*of.topic == METRICS) {
-            if let Some(end) = self.world.durability.end(&of) {
+        for topic_partition in self
+            .some_partitions()
+            .into_iter()
+            .filter(|topic_partition| &*topic_partition.topic == METRICS)
+        {
+            if let Some(end) = self.world.durability.end(&topic_partition) {
                 let offset = Offset(self.rng.random_range(0..=end.get()));
-                self.world.durability.release(&of, offset, self.world.history.now());
-                before.insert(of, Some(offset));
+                self.world.durability.release(&topic_partition, offset, self.world.history.now());
+                before.insert(topic_partition, Some(offset));
             }
         }
         self.log_event(&format!("deletes records before {before:?}"));
-        for (of, start) in self.admin.delete_records(&before).await.unwrap_or_default() {
+        for (topic_partition, start) in self.admin.delete_records(&before).await.unwrap_or_default()
+        {
             if let Ok(start) = start {
-                self.log_event(&format!("is told that {of} starts at {start}"));
-                self.trimmed.insert(of, start);
+                self.log_event(&format!("is told that {topic_partition} starts at {start}"));
+                self.trimmed.insert(topic_partition, start);
             }
         }
     }
 
     /// Checks that deleted records stay deleted after every election.
     async fn check_trimmed(&self) {
-        for (of, extent) in self.admin.offset_bounds(self.trimmed.keys()).await.unwrap_or_default()
+        for (topic_partition, bounds) in
+            self.admin.offset_bounds(self.trimmed.keys()).await.unwrap_or_default()
         {
-            if self.world.durability.has_restarted(&of) {
+            if self.world.durability.has_restarted(&topic_partition) {
                 continue;
             }
-            let trimmed = self.trimmed[&of];
-            if let Some(start) = extent.start.filter(|start| *start < trimmed) {
-                let what = format!("{of} starts at {start}, but was trimmed to {trimmed}");
+            let trimmed = self.trimmed[&topic_partition];
+            if let Some(start) = bounds.start.filter(|start| *start < trimmed) {
+                let what =
+                    format!("{topic_partition} starts at {start}, but was trimmed to {trimmed}");
                 self.world.record_violation(what);
             }
         }
     }
 
     /// Assigns every partition to all brokers, and returns when all replicas are in sync.
-    async fn settle(&self) {
-        let targets: Vec<_> =
-            self.partitions.iter().map(|of| (of.clone(), Some(self.brokers.clone()))).collect();
+    async fn restore_all_replicas(&self) {
+        let targets: Vec<_> = self
+            .partitions
+            .iter()
+            .map(|topic_partition| (topic_partition.clone(), Some(self.brokers.clone())))
+            .collect();
         for iteration in 0_usize.. {
             if iteration % 3 == 0 {
                 let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
             }
             sleep(Duration::from_secs(1)).await;
             let image = self.world.metadata.image();
-            let has_all = |of: &TopicPartition| {
+            let has_all = |topic_partition: &TopicPartition| {
                 // A coordinator's topic only exists if a client has needed it.
-                image.partition(&of.topic, of.partition).is_none_or(|one| {
-                    one.reassignment.is_none() && one.isr.len() == self.brokers.len()
-                })
+                image.partition(&topic_partition.topic, topic_partition.partition).is_none_or(
+                    |one| one.reassignment.is_none() && one.isr.len() == self.brokers.len(),
+                )
             };
             if self.partitions.iter().all(has_all) {
                 return;
@@ -303,14 +324,19 @@ impl Operator {
 
     /// Describes the first partition whose ISR lacks a broker, and the state of all brokers, as the
     /// controller sees them.
-    fn without_replicas(&self) -> String {
+    fn describe_missing_replicas(&self) -> String {
         let image = self.world.metadata.image();
-        let found = self.partitions.iter().find_map(|of| {
-            let partition = image.topic(&of.topic)?.partition(of.partition)?;
-            let lacks = self.brokers.iter().find(|id| !partition.isr.contains(id))?;
-            let files = self.world.saved_files(*lacks, of).into_iter().map(|(name, _)| name);
+        let found = self.partitions.iter().find_map(|topic_partition| {
+            let partition =
+                image.topic(&topic_partition.topic)?.partition(topic_partition.partition)?;
+            let missing_broker = self.brokers.iter().find(|id| !partition.isr.contains(id))?;
+            let files = self
+                .world
+                .saved_files(*missing_broker, topic_partition)
+                .into_iter()
+                .map(|(name, _)| name);
             let files: Vec<_> = files.filter(|name| name.ends_with(".log")).collect();
-            Some(format!("{of}: {partition:?}, broker {lacks} has {files:?}"))
+            Some(format!("{topic_partition}: {partition:?}, broker {missing_broker} has {files:?}"))
         });
         let brokers: Vec<_> = image.brokers().iter().map(|one| (one.id, one.may_lead())).collect();
         format!("{}; brokers, and whether they may lead: {brokers:?}", found.unwrap_or_default())

@@ -43,7 +43,7 @@ struct Subscriber {
     member: StrBytes,
     /// The member epoch, or 0 while the subscriber is not in the group.
     epoch: i32,
-    reads: Vec<TopicPartition>,
+    owned: Vec<TopicPartition>,
     /// The offset after the last record of each partition, and its leader epoch, which lets the
     /// next reader detect truncation (KIP-320).
     positions: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
@@ -90,7 +90,7 @@ impl Subscriber {
             commit_policy,
             member: StrBytes::from_string(format!("subscriber-{id}-{incarnation}")),
             epoch: 0,
-            reads: Vec::new(),
+            owned: Vec::new(),
             positions: BTreeMap::new(),
         }
     }
@@ -104,10 +104,10 @@ impl Subscriber {
                 Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId)
             ) {
                 self.epoch = 0;
-                self.read_these(Vec::new());
+                self.assign(Vec::new());
             }
         }
-        if self.reads.is_empty() {
+        if self.owned.is_empty() {
             return;
         }
         match self.consumer.poll(Duration::from_millis(200)).await {
@@ -137,16 +137,17 @@ impl Subscriber {
     async fn send_heartbeat(&mut self) -> Result<(), Error> {
         let view = self.cluster.require(&[events()]).await?;
         let topic_id = view.topics.get(&events()).map(|topic| topic.id.0).unwrap_or_default();
-        let indexes = self.reads.iter().map(|of| of.partition.get()).collect();
+        let indexes =
+            self.owned.iter().map(|topic_partition| topic_partition.partition.get()).collect();
         let topic = TopicPartitions::default().with_topic_id(topic_id).with_partitions(indexes);
-        let reads = if self.reads.is_empty() { Vec::new() } else { vec![topic] };
+        let owned = if self.owned.is_empty() { Vec::new() } else { vec![topic] };
         let request = ConsumerGroupHeartbeatRequest::default()
             .with_group_id(group().into())
             .with_member_id(self.member.clone())
             .with_member_epoch(self.epoch)
             .with_rebalance_timeout_ms(REBALANCE_TIMEOUT_MS)
             .with_subscribed_topic_names(Some(vec![StrBytes::from_static_str(EVENTS).into()]))
-            .with_topic_partitions(Some(reads));
+            .with_topic_partitions(Some(owned));
         let response = coordinator(&self.cluster).await?.call(&request).await?;
         Error::check(response.error_code, response.error_message.as_deref(), || "beat".to_owned())?;
         self.epoch = response.member_epoch;
@@ -155,31 +156,34 @@ impl Subscriber {
         let partition =
             |index: &i32| TopicPartition { topic: events(), partition: PartitionIndex(*index) };
         let partitions: Vec<_> = partitions.map(partition).collect();
-        if partitions != self.reads {
+        if partitions != self.owned {
             // Commit the offsets of revoked partitions before releasing them.
             self.commit().await;
-            self.read_these(partitions);
+            self.assign(partitions);
         }
         Ok(())
     }
 
-    fn read_these(&mut self, partitions: Vec<TopicPartition>) {
+    fn assign(&mut self, partitions: Vec<TopicPartition>) {
         self.consumer.assign(partitions.iter().cloned());
-        self.positions.retain(|of, _| partitions.contains(of));
-        self.reads.clone_from(&partitions);
+        self.positions.retain(|topic_partition, _| partitions.contains(topic_partition));
+        self.owned.clone_from(&partitions);
         let generation = self.epoch;
         self.world.log_event(Event::Owns { member: self.id, generation, partitions });
     }
 
     async fn commit(&mut self) {
-        let positions = self.positions.iter().map(|(of, (offset, _))| (of.clone(), *offset));
+        let positions = self
+            .positions
+            .iter()
+            .map(|(topic_partition, (offset, _))| (topic_partition.clone(), *offset));
         let offsets: BTreeMap<TopicPartition, Offset> = positions.collect();
         if offsets.is_empty() {
             return;
         }
-        let partitions = self.positions.iter().map(|(of, (offset, epoch))| {
+        let partitions = self.positions.iter().map(|(topic_partition, (offset, epoch))| {
             OffsetCommitRequestPartition::default()
-                .with_partition_index(of.partition.get())
+                .with_partition_index(topic_partition.partition.get())
                 .with_committed_offset(offset.get())
                 .with_committed_leader_epoch(epoch.get())
         });

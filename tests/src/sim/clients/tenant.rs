@@ -44,7 +44,7 @@ pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
 /// Returns whether the name can be reused. An unanswered request may still be in flight, and could
 /// affect the next topic of that name.
 async fn run_iteration(world: &World, admin: &Admin, iteration: u32) -> Result<bool, Error> {
-    let created_at_once =
+    let created_without_retry =
         retry_step(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
     world.log_event(Event::Note(format!("topic {iteration} is created")));
     let topic = TopicName::new(NAME).expect("a valid topic name");
@@ -56,15 +56,15 @@ async fn run_iteration(world: &World, admin: &Admin, iteration: u32) -> Result<b
     producer.close().await;
     check_content(world, admin, &topic, iteration).await;
     if iteration % 2 == 1
-        && created_at_once
+        && created_without_retry
         && !delete_and_undelete(world, admin, &topic, iteration).await?
     {
         return Ok(false);
     }
-    let deleted_at_once =
+    let deleted_without_retry =
         retry_step(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
     world.log_event(Event::Note(format!("topic {iteration} is deleted")));
-    Ok(created_at_once && deleted_at_once)
+    Ok(created_without_retry && deleted_without_retry)
 }
 
 /// Checks that the topic returns with its records and its offsets. Returns whether each request was
@@ -75,14 +75,14 @@ async fn delete_and_undelete(
     topic: &TopicName,
     iteration: u32,
 ) -> Result<bool, Error> {
-    let of = TopicPartition { topic: topic.clone(), partition: PartitionIndex(0) };
-    let offsets = [(of.clone(), CommittedOffset::at(Offset(iteration.into())))].into();
+    let topic_partition = TopicPartition { topic: topic.clone(), partition: PartitionIndex(0) };
+    let offsets = [(topic_partition.clone(), CommittedOffset::at(Offset(iteration.into())))].into();
     let Some(id) = world.metadata.image().topic(NAME).map(|known| known.id) else {
         return Ok(false);
     };
     retry_step(&[], || admin.commit_offsets(NAME, &offsets)).await?;
     world.durability.set_undeleting(true);
-    let returned = async {
+    let undeleted = async {
         if !retry_step(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await? {
             return Ok(false);
         }
@@ -97,12 +97,12 @@ async fn delete_and_undelete(
         check_content(world, admin, topic, iteration).await;
         Ok::<_, Error>(true)
     };
-    let returned = returned.await;
+    let undeleted = undeleted.await;
     world.durability.set_undeleting(false);
-    if !returned? {
+    if !undeleted? {
         return Ok(false);
     }
-    let committed = async || admin.committed_offsets(NAME).await.ok()?.remove(&of)?;
+    let committed = async || admin.committed_offsets(NAME).await.ok()?.remove(&topic_partition)?;
     while committed().await.map(|it| it.offset) != Some(Offset(iteration.into())) {
         sleep(Duration::from_millis(500)).await;
     }

@@ -33,7 +33,7 @@ pub(in crate::sim) async fn configure_queue(admin: &Admin, plan: &QueuePlan) -> 
         .create_topics(&[dead_letters], false)
         .await?
         .into_iter()
-        .try_for_each(|(_, made)| made.map(drop))?;
+        .try_for_each(|(_, created)| created.map(drop))?;
     let settings = [
         ("share.auto.offset.reset", "earliest".to_owned()),
         // Lost responses count as deliveries, but no record should reach the limit.

@@ -35,7 +35,7 @@ pub(in crate::sim) async fn write_while(
         Err(error) => return world.record_violation(format!("cannot create a producer: {error}")),
     };
     let topic = TopicName::new(plan.topic).expect("a valid topic name");
-    let mut settling = JoinSet::new();
+    let mut pending_deliveries = JoinSet::new();
     let is_safe = plan.guarantee != Guarantee::UntilPowerCut;
     let mut number = 0;
     while continues() {
@@ -51,7 +51,7 @@ pub(in crate::sim) async fn write_while(
             match send_when_reachable(&producer, record).await {
                 Ok(delivery) => {
                     let world = world.clone();
-                    settling.spawn(async move {
+                    pending_deliveries.spawn(async move {
                         world.log_event(match delivery.await {
                             Ok(Delivered { partition, offset, .. }) => {
                                 if let Some(offset) = offset.filter(|_| is_safe) {
@@ -69,7 +69,7 @@ pub(in crate::sim) async fn write_while(
         sleep(Duration::from_millis(rng.random_range(1..900))).await;
     }
     producer.flush().await;
-    while settling.join_next().await.is_some() {}
+    while pending_deliveries.join_next().await.is_some() {}
     producer.close().await;
 }
 
@@ -88,17 +88,19 @@ async fn send_when_reachable(producer: &Producer, record: Record) -> Result<Deli
 }
 
 fn options(plan: &WriterPlan) -> ProducerOptions {
-    let usual = ProducerOptions {
+    let defaults = ProducerOptions {
         compression: plan.compression,
         create_topics: false,
         ..ProducerOptions::default()
     };
     match plan.guarantee {
-        Guarantee::Once => usual,
+        Guarantee::Once => defaults,
         // With more than one request in flight, retries could reorder the records.
-        Guarantee::AtLeastOnce => ProducerOptions { idempotent: false, in_flight_max: 1, ..usual },
+        Guarantee::AtLeastOnce => {
+            ProducerOptions { idempotent: false, in_flight_max: 1, ..defaults }
+        }
         Guarantee::UntilPowerCut => {
-            ProducerOptions { acks: Acks::Leader, idempotent: false, in_flight_max: 1, ..usual }
+            ProducerOptions { acks: Acks::Leader, idempotent: false, in_flight_max: 1, ..defaults }
         }
     }
 }

@@ -22,7 +22,8 @@ use crate::sim::topics::{COORDINATORS, events, partitions_of};
 use crate::sim::workload::{Logs, read};
 use crate::sim::world::World;
 
-/// The interval at which the guarantees follow the origin of new records.
+/// The interval at which acknowledged records are passed to the durability check of the cluster in
+/// which new records originate.
 const TICK: Duration = Duration::from_millis(20);
 const TICKS_PER_OFFSET_CHECK: u32 = 50;
 
@@ -64,9 +65,9 @@ impl Commits {
         let losses = world.history.count(&Event::UnsyncedLost(world.name));
         // The log may have grown and shrunk again since the previous check.
         let has_just_lost = std::mem::replace(&mut self.losses, losses) < losses;
-        for of in events(EVENTS) {
-            let now = longest(world, &of);
-            let end = self.ends.entry(of).or_default();
+        for topic_partition in events(EVENTS) {
+            let now = longest(world, &topic_partition);
+            let end = self.ends.entry(topic_partition).or_default();
             *end = now.max(*end);
         }
         for log in partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS) {
@@ -75,12 +76,12 @@ impl Commits {
                 saved.read(world, id, &log);
             }
             for (_, fact) in saved.ever() {
-                let Fact::Commit { group, of, offset } = fact else { continue };
-                let end = self.ends.entry(of.clone()).or_default();
+                let Fact::Commit { group, topic_partition, offset } = fact else { continue };
+                let end = self.ends.entry(topic_partition.clone()).or_default();
                 if *end < *offset && !has_just_lost && !awaits_retries(world) {
                     let side = world.name;
                     world.record_violation(format!(
-                        "{side}: group {group} is at {of}@{offset}, but the log ends at {end}"
+                        "{side}: group {group} is at {topic_partition}@{offset}, but the log ends at {end}"
                     ));
                 }
                 *end = Offset::max(*end, *offset);
@@ -134,7 +135,7 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
     loop {
         let stopped = pair.linked(METRICS).and_then(|topic| topic.stopped);
         let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
-            || metrics().any(|of| source.durability.has_restarted(&of));
+            || metrics().any(|topic_partition| source.durability.has_restarted(&topic_partition));
         if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
             here.record_violation(format!(
                 "the copy of the metrics topic has stopped without a cause: {why}"
@@ -143,18 +144,23 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let all: Vec<_> = events(EVENTS).chain(metrics().filter(|_| stopped.is_none())).collect();
         let theirs = logs(source, all.clone()).await;
         let mut ours = logs(here, all).await;
-        let differing = ours.iter().find_map(|(of, ours)| {
-            let theirs = theirs.get(of)?;
-            // The switched topic has gone on here.
-            let shared =
-                if &*of.topic == EVENTS { theirs.len().min(ours.len()) } else { ours.len() };
-            Some((of, difference(&ours[..shared], theirs)?))
+        let differing = ours.iter().find_map(|(topic_partition, ours)| {
+            let theirs = theirs.get(topic_partition)?;
+            // The switched topic has received more records here.
+            let shared = if &*topic_partition.topic == EVENTS {
+                theirs.len().min(ours.len())
+            } else {
+                ours.len()
+            };
+            Some((topic_partition, difference(&ours[..shared], theirs)?))
         });
         let links =
             Admin::new(here.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
         match differing {
-            Some((of, offset)) if Instant::now() >= limit => {
-                here.record_violation(format!("the clusters differ at {of}@{offset}: {links:?}"));
+            Some((topic_partition, offset)) if Instant::now() >= limit => {
+                here.record_violation(format!(
+                    "the clusters differ at {topic_partition}@{offset}: {links:?}"
+                ));
                 return Logs::new();
             }
             Some(_) => sleep(Duration::from_secs(5)).await,
@@ -167,7 +173,7 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
                 if is_truncated {
                     counts.insert("truncated copy", 1_u32);
                 }
-                ours.retain(|of, _| &*of.topic == EVENTS);
+                ours.retain(|topic_partition, _| &*topic_partition.topic == EVENTS);
                 return ours;
             }
         }

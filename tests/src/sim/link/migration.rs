@@ -42,7 +42,7 @@ const OLD_WRITERS: [(u32, Guarantee); 2] = [(0, Guarantee::Once), (5, Guarantee:
 const NEW_WRITERS: [(u32, Guarantee); 2] = [(1, Guarantee::Once), (2, Guarantee::AtLeastOnce)];
 /// The source may lose the records of this writer.
 const METRICS_WRITER: (u32, Guarantee) = (3, Guarantee::UntilPowerCut);
-/// The writer that the source gains at the end.
+/// The writer that starts at the source after the switch.
 const LATE_WRITER: (u32, Guarantee) = (4, Guarantee::Once);
 
 /// The ids of the members of each group: two at the source, and two that replace them here.
@@ -205,19 +205,19 @@ impl Migration {
         sleep(Duration::from_secs(3)).await;
     }
 
-    /// Starts the members of each group whose ids are at these places, and the transactional
+    /// Starts the members of each group whose ids are at these indexes, and the transactional
     /// copier.
     fn begin_members(
         &self,
         side: &World,
-        places: Range<usize>,
+        indexes: Range<usize>,
         tasks: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
     ) {
         let Plan { members, subscribers, copiers, is_cooperative, commit_policy, .. } = self.plan;
-        for place in places {
+        for index in indexes {
             if members > 0 {
-                let id = MEMBER_IDS[place];
+                let id = MEMBER_IDS[index];
                 tasks.spawn(Member::work(
                     side.clone(),
                     id,
@@ -229,7 +229,7 @@ impl Migration {
             if subscribers > 0 {
                 tasks.spawn(subscribe(
                     side.clone(),
-                    SUBSCRIBER_IDS[place],
+                    SUBSCRIBER_IDS[index],
                     commit_policy,
                     done.subscribe(),
                 ));
@@ -244,9 +244,9 @@ impl Migration {
     async fn switch(&mut self) {
         let limit = Instant::now() + TIMEOUT;
         while self.pair.state() != Some(LinkState::Switched) {
-            let Err(why) = self.change(LinkAction::Switch).await else { break };
+            let Err(error) = self.change(LinkAction::Switch).await else { break };
             if Instant::now() >= limit {
-                return self.pair.here.record_violation(format!("cannot switch: {why}"));
+                return self.pair.here.record_violation(format!("cannot switch: {error}"));
             }
             sleep(Duration::from_secs(1)).await;
         }
@@ -281,7 +281,7 @@ impl Migration {
             let outcome = self.change(action).await;
             let after = self.pair.state();
             match outcome {
-                Err(why) if after == before && why.contains(reason) => return,
+                Err(error) if after == before && error.contains(reason) => return,
                 Err(_) if after == before => {}
                 _ => break,
             }

@@ -1,10 +1,10 @@
 //! A link under faults: one simulated cluster copies another and switches, while both of them fail.
 //!
 //! The clients of `events` move from the source to the new cluster, which is called "here"
-//! ([`migration`]). The `metrics` is only copied, so the source may lose its records. Delays and
-//! silence on the shared network make the source respond late. At the end, the source gains a
-//! writer. Some runs have no faults, and their groups must read no record twice. [`invariants`]
-//! has the checks that only apply to links.
+//! ([`migration`]). The topic `metrics` is only copied, so the source may lose its records. Delays
+//! and packet loss on the shared network make the source respond late. At the end, a new writer
+//! starts at the source. Some runs have no faults, and their groups must read no record twice.
+//! [`invariants`] has the checks that only apply to links.
 
 pub(super) mod careless;
 mod invariants;

@@ -82,11 +82,11 @@ impl Mutation {
     /// Returns the text with the mutation built in. It is active if [`SWITCH`] is set to
     /// `number`.
     pub fn switched(&self, number: usize) -> String {
-        let is_asked_for = format!(
+        let is_active = format!(
             "{{ static IS: std::sync::LazyLock<bool> = std::sync::LazyLock::new(|| \
              std::env::var_os({SWITCH:?}).is_some_and(|one| one == \"{number}\")); *IS }}"
         );
-        let begin = format!("if {is_asked_for} {{ {} }} else {{ ", self.wrong);
+        let begin = format!("if {is_active} {{ {} }} else {{ ", self.wrong);
         self.place.replace('«', &begin).replace('»', " }")
     }
 }

@@ -1,5 +1,5 @@
 //! Budgets bound topics and disks while leaders change, planners take over and clocks jump. No
-//! record goes before its guaranteed retention ends.
+//! record is deleted before its guaranteed retention ends.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -80,9 +80,9 @@ async fn skewed_topic(harness: &mut Harness) -> Result<()> {
                 kept * 100 >= BUDGET.min(number * RECORD_BYTES) * 99,
                 "the topic has only {kept} bytes after {number} records"
             );
-            let most = BUDGET * 11 / 10 + RECORD_BYTES * (20_000 / PAUSE.as_millis()) as usize;
+            let bytes_max = BUDGET * 11 / 10 + RECORD_BYTES * (20_000 / PAUSE.as_millis()) as usize;
             ensure!(
-                kept <= most || planned_since.elapsed() < Duration::from_secs(15),
+                kept <= bytes_max || planned_since.elapsed() < Duration::from_secs(15),
                 "the topic has {kept} bytes after {number} records"
             );
         }
@@ -147,31 +147,34 @@ async fn pressure(harness: &mut Harness, victims: &[i32], guarantee: Duration) -
 }
 
 async fn write(producer: &Producer, index: i32, sent: &mut Sent, limit: Duration) -> Result<()> {
-    let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(index) };
+    let topic_partition = TopicPartition { topic: topic("logs"), partition: PartitionIndex(index) };
     let at = Instant::now();
-    let record = Record::new(of.topic.clone(), vec![0; RECORD_BYTES]).partition(of.partition);
+    let record = Record::new(topic_partition.topic.clone(), vec![0; RECORD_BYTES])
+        .partition(topic_partition.partition);
     let written = timeout(limit, producer.write(record)).await??;
-    sent.entry(of).or_default().insert(written.offset.context("no offset")?, at);
+    sent.entry(topic_partition).or_default().insert(written.offset.context("no offset")?, at);
     sleep(PAUSE).await;
     Ok(())
 }
 
 /// Returns the records that have not been deleted.
 async fn kept(harness: &Harness, sent: &Sent) -> Result<Sent> {
-    let extents = harness.admin().offset_bounds(sent.keys()).await?;
-    let from_start = |(of, records): (&TopicPartition, &BTreeMap<Offset, Instant>)| {
-        let start = extents.get(of).and_then(|extent| extent.start).unwrap_or_default();
-        (of.clone(), records.clone().split_off(&start))
+    let all_bounds = harness.admin().offset_bounds(sent.keys()).await?;
+    let from_start = |(topic_partition, records): (&TopicPartition, &BTreeMap<Offset, Instant>)| {
+        let start =
+            all_bounds.get(topic_partition).and_then(|bounds| bounds.start).unwrap_or_default();
+        (topic_partition.clone(), records.clone().split_off(&start))
     };
     Ok(sent.iter().map(from_start).collect())
 }
 
 async fn check_guarantee(harness: &Harness, sent: &Sent, guarantee: Duration) -> Result<()> {
-    for (of, kept) in kept(harness, sent).await? {
-        let deleted = sent[&of].iter().rev().find(|(offset, _)| !kept.contains_key(offset));
+    for (topic_partition, kept) in kept(harness, sent).await? {
+        let deleted =
+            sent[&topic_partition].iter().rev().find(|(offset, _)| !kept.contains_key(offset));
         ensure!(
             deleted.is_none_or(|(_, at)| at.elapsed() >= guarantee),
-            "{of} has lost a recent record: {:?}",
+            "{topic_partition} has lost a recent record: {:?}",
             deleted.map(|(offset, at)| (offset, at.elapsed()))
         );
     }

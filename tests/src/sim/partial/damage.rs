@@ -133,16 +133,16 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     harness.start((file, damage_kind, moment, leads, content), (&roles, 1), &SETTINGS).await?;
     let policy = if content == Content::Compacted { "compact,delete" } else { "delete" };
     let topic = NewTopic::new("logs").config("cleanup.policy", policy);
-    let of = harness.create(topic, &harness.world.shape.brokers()).await?;
+    let topic_partition = harness.create(topic, &harness.world.shape.brokers()).await?;
     let mut aborter = Aborter { is_used: content == Content::Transactions, open: None };
-    let older = fill(harness, &of, leads, &mut aborter).await?;
+    let older = fill(harness, &topic_partition, leads, &mut aborter).await?;
 
     // A clean shutdown removes the journal, so it is damaged first. Only a power cut makes it
     // matter.
     let is_journal = matches!(file, File::Journal | File::Other(JOURNAL_ID));
     let is_early = is_journal && moment == Moment::CleanRestart;
     if is_early {
-        damage(harness, &of, (file, damage_kind), &older)?;
+        damage(harness, &topic_partition, (file, damage_kind), &older)?;
     }
     match moment {
         Moment::Running => {}
@@ -155,7 +155,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         _ if is_journal => harness.crash_all(Crash::PowerCut),
         Moment::CrashOfAll | Moment::CrashInRecovery => harness.crash_all(Crash::Killed),
     }
-    let shrinks = !is_early && damage(harness, &of, (file, damage_kind), &older)?;
+    let shrinks = !is_early && damage(harness, &topic_partition, (file, damage_kind), &older)?;
     if moment != Moment::Running {
         restart_victim_first(harness, moment).await?;
     } else if shrinks && !matches!(file, File::Journal | File::Other(_)) {
@@ -165,16 +165,16 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     }
     aborter.abort().await?;
     if moment == Moment::Running {
-        harness.read(&of).await?;
+        harness.read(&topic_partition).await?;
     }
-    harness.write(&of, (2, 300), TIMEOUT).await?;
-    harness.elect_preferred(&of).await?;
+    harness.write(&topic_partition, (2, 300), TIMEOUT).await?;
+    harness.elect_preferred(&topic_partition).await?;
     ensure!(
-        harness.read(&of).await? == harness.acknowledged[&of],
+        harness.read(&topic_partition).await? == harness.acknowledged[&topic_partition],
         "aborted or deleted records are visible"
     );
-    harness.write(&of, (2, 300), TIMEOUT).await?;
-    harness.converge(&of).await
+    harness.write(&topic_partition, (2, 300), TIMEOUT).await?;
+    harness.converge(&topic_partition).await
 }
 
 /// A producer whose transactions all abort.
@@ -185,7 +185,7 @@ struct Aborter {
 
 impl Aborter {
     /// Aborts the open transaction, and writes a record in a new one.
-    async fn write(&mut self, harness: &Harness, of: &TopicPartition) -> Result<()> {
+    async fn write(&mut self, harness: &Harness, topic_partition: &TopicPartition) -> Result<()> {
         self.abort().await?;
         if self.is_used {
             let transactional_id = Some("aborter".into());
@@ -193,7 +193,7 @@ impl Aborter {
             let producer = self.open.insert(harness.producer(options)?);
             producer.init_transactions().await?;
             producer.begin_transaction()?;
-            producer.write(Record::new(of.topic.clone(), "aborted")).await?;
+            producer.write(Record::new(topic_partition.topic.clone(), "aborted")).await?;
         }
         Ok(())
     }
@@ -205,21 +205,24 @@ impl Aborter {
 }
 
 /// Damages the oldest segment of a replica while broker 1 runs.
-pub(super) fn damage_oldest_segment(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
+pub(super) fn damage_oldest_segment(
+    harness: &mut Harness,
+    topic_partition: &TopicPartition,
+) -> Result<()> {
     let damage_kinds =
         [DamageKind::Flip, DamageKind::FlipField(0, 12), DamageKind::Zero, DamageKind::Remove];
     let damage_kind = damage_kinds[harness.rng.random_range(0..damage_kinds.len())];
-    damage(harness, of, (File::OldestSegment, damage_kind), &Files::new()).map(drop)
+    damage(harness, topic_partition, (File::OldestSegment, damage_kind), &Files::new()).map(drop)
 }
 
 /// Damages one of the victim's files. Returns whether it has become shorter.
 fn damage(
     harness: &mut Harness,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     (file, damage_kind): (File, DamageKind),
     older: &Files,
 ) -> Result<bool> {
-    let files = files(harness, of)?;
+    let files = files(harness, topic_partition)?;
     let path = choose(&files, file, &mut harness.rng).context("there is no such file")?;
     let content =
         damaged_content(files[path].clone(), older.get(path), damage_kind, &mut harness.rng);
@@ -240,27 +243,30 @@ fn damage(
 /// files.
 async fn fill(
     harness: &mut Harness,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     leads: bool,
     aborter: &mut Aborter,
 ) -> Result<Files> {
     let mut older = Files::new();
     for iteration in 0..3 {
-        harness.write(of, (3, 300), TIMEOUT).await?;
-        aborter.write(harness, of).await?;
-        older = files(harness, of)?.into_iter().chain(older).collect();
-        aborter.write(harness, of).await?;
-        harness.write(of, (3, 300), TIMEOUT).await?;
+        harness.write(topic_partition, (3, 300), TIMEOUT).await?;
+        aborter.write(harness, topic_partition).await?;
+        older = files(harness, topic_partition)?.into_iter().chain(older).collect();
+        aborter.write(harness, topic_partition).await?;
+        harness.write(topic_partition, (3, 300), TIMEOUT).await?;
         if iteration == 0 {
-            harness.acknowledged.entry(of.clone()).or_default().pop_first();
-            harness.admin().delete_records(&[(of.clone(), Some(Offset(1)))].into()).await?;
+            harness.acknowledged.entry(topic_partition.clone()).or_default().pop_first();
+            harness
+                .admin()
+                .delete_records(&[(topic_partition.clone(), Some(Offset(1)))].into())
+                .await?;
         } else if iteration == 1 {
             harness.node(VICTIM).stop().await;
             harness.start_stopped().await?;
-            harness.until(of, "a full ISR", |now| now.isr.len() == 3).await?;
+            harness.until(topic_partition, "a full ISR", |now| now.isr.len() == 3).await?;
         }
         if leads {
-            harness.elect_preferred(of).await?;
+            harness.elect_preferred(topic_partition).await?;
         }
         // The last records come after the last checkpoint.
         sleep(Duration::from_secs(u64::from(iteration < 2))).await;
@@ -286,9 +292,9 @@ async fn restart_victim_first(harness: &mut Harness, moment: Moment) -> Result<(
 }
 
 /// Reads the files of the victim's replica and of its log dir.
-fn files(harness: &Harness, of: &TopicPartition) -> Result<Files> {
+fn files(harness: &Harness, topic_partition: &TopicPartition) -> Result<Files> {
     let disk = harness.world.disk(VICTIM);
-    let subdir = harness.subdir(VICTIM, of)?;
+    let subdir = harness.subdir(VICTIM, topic_partition)?;
     let mut files = Files::new();
     let journal = Some(subdir.with_file_name(journal::DIR_NAME)).filter(|it| disk.list(it).is_ok());
     for dir in subdir.ancestors().take(2).chain(journal.as_deref()) {

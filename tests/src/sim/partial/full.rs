@@ -38,7 +38,8 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     harness.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
     let reserve = format!("storage.min.free.bytes={RESERVE}");
     harness.start((remedy, victims, harness.acks), (&[Both; 3], 1), &[&reserve]).await?;
-    let of = harness.create(NewTopic::new("logs"), &harness.world.shape.brokers()).await?;
+    let topic_partition =
+        harness.create(NewTopic::new("logs"), &harness.world.shape.brokers()).await?;
     for id in victims {
         let disk = harness.world.disk(NodeId(*id));
         let extra = if harness.acks == Acks::Leader && *id == 1 { 5 << 20 } else { 0 };
@@ -47,45 +48,49 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         ));
     }
     for _ in 0..RECORDS * victims.len() {
-        if let Err(error) = harness.write(&of, (1, RECORD_BYTES), 2 * PROMPTLY).await {
+        if let Err(error) = harness.write(&topic_partition, (1, RECORD_BYTES), 2 * PROMPTLY).await {
             ensure!(victims.len() > 1, "one full disk stops the writes: {error:#}");
             break;
         }
         sleep(Duration::from_millis(300)).await;
     }
     sleep(PROMPTLY).await;
-    ensure!(harness.partition(&of).isr.len() < 3, "no disk is full");
-    harness.commit(&of, 2 * PROMPTLY).await?;
+    ensure!(harness.partition(&topic_partition).isr.len() < 3, "no disk is full");
+    harness.commit(&topic_partition, 2 * PROMPTLY).await?;
     if harness.acks == Acks::All {
-        harness.read(&of).await?;
+        harness.read(&topic_partition).await?;
     }
 
     let limit = Instant::now() + Duration::from_secs(10);
-    apply(harness, &of, remedy).await.context("the remedy fails")?;
+    apply(harness, &topic_partition, remedy).await.context("the remedy fails")?;
     sleep_until(limit).await;
     ensure!(
-        harness.partition(&of).isr.len() == 3,
+        harness.partition(&topic_partition).isr.len() == 3,
         "a disk stays full: {:?}",
-        harness.partition(&of)
+        harness.partition(&topic_partition)
     );
-    harness.write(&of, (2, 100), PROMPTLY).await?;
-    harness.read(&of).await?;
-    harness.converge(&of).await
+    harness.write(&topic_partition, (2, 100), PROMPTLY).await?;
+    harness.read(&topic_partition).await?;
+    harness.converge(&topic_partition).await
 }
 
-async fn apply(harness: &mut Harness, of: &TopicPartition, remedy: Remedy) -> Result<()> {
+async fn apply(
+    harness: &mut Harness,
+    topic_partition: &TopicPartition,
+    remedy: Remedy,
+) -> Result<()> {
     harness.log_event("the operator frees space");
     let admin = harness.admin();
-    let values = harness.acknowledged.entry(of.clone()).or_default();
+    let values = harness.acknowledged.entry(topic_partition.clone()).or_default();
     let kept = values.keys().next_back().copied().filter(|_| matches!(remedy, Remedy::TrimMost));
     if let Remedy::LowerRetention = remedy {
         values.clear();
         let change = [("retention.ms".to_owned(), ConfigChange::Set("3000".into()))];
         return Ok(admin
-            .alter_configs(&Resource::Topic(of.topic.to_string()), &change, false)
+            .alter_configs(&Resource::Topic(topic_partition.topic.to_string()), &change, false)
             .await?);
     }
-    let before = [(of.clone(), kept)].into();
+    let before = [(topic_partition.clone(), kept)].into();
     for (_, deleted) in admin.delete_records(&before).await? {
         *values = values.split_off(&deleted?);
     }

@@ -1,6 +1,6 @@
-//! A gray failure of one node: within two session timeouts, every partition with two healthy replicas takes
-//! `acks=all` writes, and every group commits. Partitions without a replica on that node keep their
-//! leaders.
+//! A gray failure of one node: within two session timeouts, every partition with two healthy
+//! replicas accepts `acks=all` writes, and every group commits. Partitions without a replica on
+//! that node keep their leaders.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
@@ -89,8 +89,8 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     harness.world.network.heal_all();
     harness.world.disk(faulty).repair_devices();
     harness.start_stopped().await?;
-    for of in &all {
-        harness.converge(of).await?;
+    for topic_partition in &all {
+        harness.converge(topic_partition).await?;
     }
     Ok(())
 }
@@ -116,9 +116,9 @@ async fn assert_serving(
     all: &[TopicPartition],
     limit: Duration,
 ) -> Result<()> {
-    for of in all {
-        harness.write(of, (1, 100), limit).await?;
-        harness.read(of).await?;
+    for topic_partition in all {
+        harness.write(topic_partition, (1, 100), limit).await?;
+        harness.read(topic_partition).await?;
     }
     harness.commit(&all[0], limit).await
 }

@@ -1,4 +1,4 @@
-//! Planned changes of leader lose no line and double none, even with `acks=1`
+//! Planned changes of leader neither lose nor duplicate a line, even with `acks=1`
 //! (docs/decisions/handovers.md).
 
 use std::time::Duration;
@@ -54,7 +54,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let replicas = harness.world.shape.brokers()[..3].to_vec();
     let mut partitions = Vec::new();
     let mut shippers = Vec::new();
-    // With `acks=all`, a line is doubled if the leader goes before it has answered.
+    // With `acks=all`, a line is duplicated if the leader steps down before it has responded.
     for (name, acks) in [("quick", Acks::Leader), ("safe", Acks::All)] {
         let partition = harness.create(NewTopic::new(name), &replicas).await?;
         let interval = Duration::from_millis(harness.rng.random_range(5..40));

@@ -133,35 +133,44 @@ impl Harness {
         new: NewTopic,
         replicas: &[NodeId],
     ) -> Result<TopicPartition> {
-        let of = TopicPartition { topic: topic(&new.name), partition: PartitionIndex(0) };
+        let topic_partition =
+            TopicPartition { topic: topic(&new.name), partition: PartitionIndex(0) };
         let new = NewTopic { assignment: vec![replicas.to_vec()], ..new };
         for (_, created) in self.admin().create_topics(&[new], false).await? {
             created?;
         }
-        Ok(of)
+        Ok(topic_partition)
     }
 
-    pub(super) fn partition(&self, of: &TopicPartition) -> Arc<Partition> {
+    pub(super) fn partition(&self, topic_partition: &TopicPartition) -> Arc<Partition> {
         let image = self.world.metadata.image();
-        Arc::clone(image.partition(&of.topic, of.partition).expect("the partition exists"))
+        Arc::clone(
+            image
+                .partition(&topic_partition.topic, topic_partition.partition)
+                .expect("the partition exists"),
+        )
     }
 
     /// Returns the directory of a replica.
-    pub(super) fn subdir(&self, id: NodeId, of: &TopicPartition) -> Result<PathBuf> {
-        let mut subdirs = self.world.shape.dirs().map(|dir| dir.join(of.to_string()));
+    pub(super) fn subdir(&self, id: NodeId, topic_partition: &TopicPartition) -> Result<PathBuf> {
+        let mut subdirs = self.world.shape.dirs().map(|dir| dir.join(topic_partition.to_string()));
         subdirs.find(|subdir| self.world.disk(id).list(subdir).is_ok()).context("no directory")
     }
 
     /// Waits until the state of a partition meets a condition.
     pub(super) async fn until(
         &self,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         what: &str,
         is_met: impl Fn(&Partition) -> bool,
     ) -> Result<()> {
         let limit = Instant::now() + TIMEOUT;
-        while !is_met(&self.partition(of)) {
-            ensure!(Instant::now() < limit, "{of} never gets {what}: {:?}", self.partition(of));
+        while !is_met(&self.partition(topic_partition)) {
+            ensure!(
+                Instant::now() < limit,
+                "{topic_partition} never gets {what}: {:?}",
+                self.partition(topic_partition)
+            );
             sleep(Duration::from_millis(100)).await;
         }
         Ok(())
@@ -170,7 +179,7 @@ impl Harness {
     /// Writes `count` batches of one record. Each must be acknowledged within the limit.
     pub(super) async fn write(
         &mut self,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         (count, bytes): (usize, usize),
         limit: Duration,
     ) -> Result<()> {
@@ -186,21 +195,30 @@ impl Harness {
         for _ in 0..count {
             let key = self.rng.random::<u64>().to_string();
             let value = Bytes::from(key.repeat(bytes / key.len() + 1));
-            let record = Record::new(of.topic.clone(), value.clone()).key(key);
+            let record = Record::new(topic_partition.topic.clone(), value.clone()).key(key);
             let sent = timeout(limit, async { producer.send(record).await?.await }).await;
-            let refused = || format!("{of} accepts no records: {:?}", self.partition(of));
+            let refused = || {
+                format!(
+                    "{topic_partition} accepts no records: {:?}",
+                    self.partition(topic_partition)
+                )
+            };
             let offset = sent.with_context(refused)?.with_context(refused)?.offset;
-            let values = self.acknowledged.entry(of.clone()).or_default();
+            let values = self.acknowledged.entry(topic_partition.clone()).or_default();
             let earlier = values.insert(offset.context("no offset")?, Some(value));
-            ensure!(earlier.is_none(), "{of} has lost the record at {offset:?}");
+            ensure!(earlier.is_none(), "{topic_partition} has lost the record at {offset:?}");
         }
         Ok(())
     }
 
     /// Commits an offset with every coordinator.
-    pub(super) async fn commit(&self, of: &TopicPartition, limit: Duration) -> Result<()> {
+    pub(super) async fn commit(
+        &self,
+        topic_partition: &TopicPartition,
+        limit: Duration,
+    ) -> Result<()> {
         let admin = self.admin();
-        let offsets = [(of.clone(), CommittedOffset::at(Offset::ZERO))].into();
+        let offsets = [(topic_partition.clone(), CommittedOffset::at(Offset::ZERO))].into();
         let commits = try_join_all(GROUPS.map(|group| admin.commit_offsets(group, &offsets)));
         timeout(limit, commits).await.context("a group cannot commit")??;
         Ok(())
@@ -213,31 +231,43 @@ impl Harness {
     }
 
     /// Reads a partition up to its last acknowledged record, and checks that none is missing.
-    pub(super) async fn read(&self, of: &TopicPartition) -> Result<Values> {
-        let expected = &self.acknowledged[of];
+    pub(super) async fn read(&self, topic_partition: &TopicPartition) -> Result<Values> {
+        let expected = &self.acknowledged[topic_partition];
         let mut found = Values::new();
         let reset = Some(OffsetAt::Start);
         let isolation = Isolation::ReadCommitted;
         let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
         let mut consumer = Consumer::new(self.world.cluster_without(self.avoided), options);
-        consumer.assign([of.clone()]);
+        consumer.assign([topic_partition.clone()]);
         let limit = Instant::now() + TIMEOUT;
         while found.keys().next_back() < expected.keys().next_back() && Instant::now() < limit {
             let records = consumer.poll(Duration::from_secs(1)).await.context("read")?;
             found.extend(records.into_iter().map(|record| (record.offset, record.value)));
         }
         let lost = expected.iter().filter(|(at, value)| found.get(at) != Some(value)).count();
-        ensure!(lost == 0, "{of} lacks {lost} of {}: {:?}", expected.len(), self.partition(of));
+        ensure!(
+            lost == 0,
+            "{topic_partition} lacks {lost} of {}: {:?}",
+            expected.len(),
+            self.partition(topic_partition)
+        );
         Ok(found)
     }
 
     /// Makes the first replica the leader, once all replicas are in sync.
-    pub(super) async fn elect_preferred(&self, of: &TopicPartition) -> Result<()> {
-        self.until(of, "a full ISR", |now| now.isr.len() == now.replicas.len()).await?;
+    pub(super) async fn elect_preferred(&self, topic_partition: &TopicPartition) -> Result<()> {
+        self.until(topic_partition, "a full ISR", |now| now.isr.len() == now.replicas.len())
+            .await?;
         let limit = Instant::now() + TIMEOUT;
-        while self.partition(of).leader != Some(self.partition(of).replicas[0]) {
-            ensure!(Instant::now() < limit, "no preferred leader: {:?}", self.partition(of));
-            let only = std::slice::from_ref(of);
+        while self.partition(topic_partition).leader
+            != Some(self.partition(topic_partition).replicas[0])
+        {
+            ensure!(
+                Instant::now() < limit,
+                "no preferred leader: {:?}",
+                self.partition(topic_partition)
+            );
+            let only = std::slice::from_ref(topic_partition);
             self.admin().elect_leaders(Election::Preferred, Some(only)).await?;
             sleep(Duration::from_millis(300)).await;
         }
@@ -246,13 +276,13 @@ impl Harness {
 
     /// Waits until all replicas are in sync, and have the same batches from the first acknowledged
     /// record on.
-    pub(super) async fn converge(&self, of: &TopicPartition) -> Result<()> {
-        let first = self.acknowledged[of].keys().next().copied().unwrap_or_default();
-        let log = |id: &NodeId| replicas::read(&self.world, *id, of).split_off(&first);
+    pub(super) async fn converge(&self, topic_partition: &TopicPartition) -> Result<()> {
+        let first = self.acknowledged[topic_partition].keys().next().copied().unwrap_or_default();
+        let log = |id: &NodeId| replicas::read(&self.world, *id, topic_partition).split_off(&first);
         let are_equal = |now: &Partition| {
             now.isr.len() == now.replicas.len()
                 && now.replicas.windows(2).all(|pair| log(&pair[0]) == log(&pair[1]))
         };
-        self.until(of, "equal replicas", are_equal).await
+        self.until(topic_partition, "equal replicas", are_equal).await
     }
 }

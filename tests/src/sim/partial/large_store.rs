@@ -98,8 +98,8 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     Ok(())
 }
 
-/// Gives the newest backup a long history in each partition of `logs`, and writes its remote
-/// segments. Returns its name.
+/// Gives the newest backup many remote segments in each partition of `logs`, and writes them to the
+/// store. Returns its name.
 fn extend_backup(harness: &Harness) -> Result<BackupName> {
     let bucket = &harness.world.bucket;
     let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
@@ -151,14 +151,15 @@ fn remote_segment_of(
     (name.key(), [&batch.bytes()[..], &index[..]].concat().into())
 }
 
-/// Returns the time that a broker which has just started takes for a record late in the history.
+/// Returns the time that a broker which has just started takes to read a record late in the remote
+/// log.
 async fn read_old_offset(harness: &Harness) -> Result<Duration> {
     let began = Instant::now();
-    let of = TopicPartition { topic: topic("logs"), partition: PartitionIndex(3) };
+    let topic_partition = TopicPartition { topic: topic("logs"), partition: PartitionIndex(3) };
     let offset = Offset(REMOTE_SEGMENTS_PER_PARTITION * 9 / 10);
     let mut consumer = Consumer::new(harness.world.cluster(0), ConsumerOptions::default());
-    consumer.assign([of.clone()]);
-    consumer.seek(&of, offset);
+    consumer.assign([topic_partition.clone()]);
+    consumer.seek(&topic_partition, offset);
     let first = async {
         loop {
             if let Some(record) = consumer.poll(Duration::from_millis(100)).await?.first() {

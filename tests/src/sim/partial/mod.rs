@@ -1,4 +1,4 @@
-//! Partial failures: faults that do not end, and damage that no error announces
+//! Partial failures: faults that do not end, and damage that causes no error
 //! (docs/decisions/partial-failures.md).
 //!
 //! The other simulations heal every fault before they require progress. These require it while the
@@ -52,8 +52,8 @@ pub enum PartialFailure {
     Losses,
     /// Old records are in an object store, which fails along with the nodes.
     Tiers,
-    /// A tiered topic meets disk pressure, a budget, a share group, or a crash at one step of an
-    /// upload.
+    /// A tiered topic is combined with disk pressure, a budget, a share group, or a crash at one
+    /// step of an upload.
     TieredFeatures,
     /// Backups are taken under faults, and a second cluster is restored from one.
     Backups,
@@ -67,7 +67,7 @@ pub enum PartialFailure {
     NetworkPartitions,
     /// The store loses, empties and corrupts objects.
     DamagedObjects,
-    /// The store has 1.2 million objects, is far away, and fails now and then.
+    /// The store has 1.2 million objects, has a high latency, and fails now and then.
     LargeStore,
 }
 
@@ -171,12 +171,12 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
         Err(_) => harness.world.record_violation("the run does not end"),
     }
     let events = harness.world.history.events();
-    let broken = events.iter().filter_map(|timed| {
+    let reported_violations = events.iter().filter_map(|timed| {
         let Event::Violation(what) = &timed.event else { return None };
         let found = format!("{}, at {:.1?}: {what}", harness.case, timed.at);
         Some(Violation { guarantee: failure.guarantee(), found })
     });
-    let violations = broken.collect();
+    let violations = reported_violations.collect();
     let fault_counts = std::mem::take(&mut harness.fault_counts);
     harness.end().await;
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }

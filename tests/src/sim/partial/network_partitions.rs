@@ -73,18 +73,18 @@ const PORTS: [&[u16]; 4] =
 pub(super) const CASES: usize = EXTENTS.len() * PACKET_FAULTS.len() + 1;
 
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
-    let cut = NetworkPartition {
+    let network_partition = NetworkPartition {
         extent: EXTENTS.get(case / PACKET_FAULTS.len()).copied().unwrap_or(Extent::Controllers),
         packet_fault: PACKET_FAULTS[case % PACKET_FAULTS.len()],
         directions: *DIRECTIONS.choose(&mut harness.rng).expect("not empty"),
         ports: PORTS.choose(&mut harness.rng).expect("not empty"),
     };
-    let roles: &[Role] = match cut.extent {
+    let roles: &[Role] = match network_partition.extent {
         Extent::OneBroker | Extent::OneLink => &[Both; 3],
         Extent::TwoBrokers => &[Both; 5],
         Extent::Controllers => &[Controller, Broker, Broker, Broker],
     };
-    harness.start(cut, (roles, 1), &[]).await?;
+    harness.start(network_partition, (roles, 1), &[]).await?;
     let mut brokers = harness.world.shape.brokers();
     brokers.shuffle(&mut harness.rng);
     harness.log_event(format!("the network partition separates the first of {brokers:?}"));
@@ -105,7 +105,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
 
     sleep(Duration::from_millis(harness.rng.random_range(1_000..3_000))).await;
     let began = Instant::now();
-    inject(harness, cut, &brokers);
+    inject(harness, network_partition, &brokers);
     sleep(PAUSE_MAX + Duration::from_millis(harness.rng.random_range(0..10_000))).await;
     let world = &harness.world;
     try_join_all(brokers.iter().map(|id| write_through(world, *id, &probed))).await?;
@@ -114,7 +114,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         ensure!(coordinators.len() <= 1, "brokers {coordinators:?} all answer for group {group}");
     }
     // A minority of two may have two of the three replicas of a group's offsets.
-    if cut.extent != Extent::TwoBrokers {
+    if network_partition.extent != Extent::TwoBrokers {
         harness.commit(&plain, PAUSE_MAX).await?;
     }
 
@@ -131,7 +131,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let plain = plain_shipper.finish(harness).await?;
     let protected = protected_shipper.finish(harness).await?;
     protected.check_kept(None)?;
-    if cut.extent == Extent::Controllers {
+    if network_partition.extent == Extent::Controllers {
         plain.check_exact()?;
         return plain.check_pauses(Duration::from_secs(1));
     }
@@ -140,9 +140,9 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     protected.check_pauses(PAUSE_MAX)
 }
 
-fn inject(harness: &mut Harness, cut: NetworkPartition, brokers: &[NodeId]) {
+fn inject(harness: &mut Harness, network_partition: NetworkPartition, brokers: &[NodeId]) {
     harness.log_event("the cut begins");
-    let (minority, others) = match cut.extent {
+    let (minority, others) = match network_partition.extent {
         Extent::OneBroker => brokers.split_at(1),
         Extent::TwoBrokers => brokers.split_at(2),
         Extent::OneLink => brokers[..2].split_at(1),
@@ -152,17 +152,17 @@ fn inject(harness: &mut Harness, cut: NetworkPartition, brokers: &[NodeId]) {
     let mut flows = Vec::new();
     for inside in minority.iter().map(|id| world.host(*id)) {
         for outside in others.iter().map(|id| world.host(*id)) {
-            for port in cut.ports {
-                if cut.directions[0] {
+            for port in network_partition.ports {
+                if network_partition.directions[0] {
                     flows.push(Flow::to_port(&inside, &outside, *port));
                 }
-                if cut.directions[1] {
+                if network_partition.directions[1] {
                     flows.push(Flow::to_port(&outside, &inside, *port));
                 }
             }
         }
     }
-    world.network.add_fault(&flows, cut.packet_fault);
+    world.network.add_fault(&flows, network_partition.packet_fault);
 }
 
 /// Writes a line with a new client that knows only this broker, which may be cut off.

@@ -43,7 +43,7 @@ enum DamageKind {
 const DAMAGE_KINDS: [DamageKind; 4] =
     [DamageKind::Lose, DamageKind::Empty, DamageKind::Truncate, DamageKind::FlipBit];
 
-/// Each harm three times: twice with one broker, and once with three.
+/// Each kind of damage three times: twice with one broker, and once with three.
 pub(super) const CASES: usize = 3 * DAMAGE_KINDS.len();
 
 /// Eight records fill a remote segment.
@@ -79,9 +79,9 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let partitions = [tiered, plain, table];
 
     for _ in 0..2 {
-        for of in &partitions {
+        for topic_partition in &partitions {
             let count = harness.rng.random_range(5..25);
-            harness.write(of, (count, RECORD_BYTES), TIMEOUT).await?;
+            harness.write(topic_partition, (count, RECORD_BYTES), TIMEOUT).await?;
         }
         await_good_backup(harness, &partitions).await?;
         Box::pin(inject(harness, damage_kind, &partitions)).await?;
@@ -89,8 +89,8 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     if replicas.len() > 1 {
         Box::pin(damage_while_a_follower_is_down(harness, damage_kind, &partitions)).await?;
     }
-    for of in &partitions {
-        harness.read(of).await?;
+    for topic_partition in &partitions {
+        harness.read(topic_partition).await?;
     }
     Box::pin(restore_any_good_backup(harness, &partitions)).await
 }
@@ -233,8 +233,8 @@ async fn damage_while_a_follower_is_down(
     for (key, content) in candidates {
         damage_object(harness, damage_kind, key, &content);
     }
-    // The follower finds only the damage that a listing shows. An object that is cut within its
-    // index still has a possible length.
+    // The follower finds only the damage that a listing shows. An object that is truncated within
+    // its index still has a possible length.
     if matches!(damage_kind, DamageKind::FlipBit | DamageKind::Truncate) || harness.rng.random() {
         Box::pin(await_accurate_backup_states(harness)).await?;
     } else if harness.rng.random() {
@@ -246,29 +246,41 @@ async fn damage_while_a_follower_is_down(
 }
 
 /// Returns the local start and the end of the leader's log.
-fn local_offsets(harness: &mut Harness, of: &TopicPartition) -> Option<(Offset, Offset)> {
-    let leader = harness.partition(of).leader?;
+fn local_offsets(
+    harness: &mut Harness,
+    topic_partition: &TopicPartition,
+) -> Option<(Offset, Offset)> {
+    let leader = harness.partition(topic_partition).leader?;
     let topics = harness.node(leader).broker().registry().topics();
-    let offsets = topics.by_name(&of.topic)?.partition(of.partition)?.lock().ok()?.offsets();
+    let offsets = topics
+        .by_name(&topic_partition.topic)?
+        .partition(topic_partition.partition)?
+        .lock()
+        .ok()?
+        .offsets();
     Some((offsets.local_start, offsets.end))
 }
 
 /// Lowers the local retention until all records have left the disks.
-async fn offload(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
-    set_local_retention(harness, of, "1").await?;
+async fn offload(harness: &mut Harness, topic_partition: &TopicPartition) -> Result<()> {
+    set_local_retention(harness, topic_partition, "1").await?;
     let limit = Instant::now() + 2 * TIMEOUT;
-    while local_offsets(harness, of).is_none_or(|(start, end)| start < end) {
-        ensure!(Instant::now() < limit, "{of} keeps its local records");
+    while local_offsets(harness, topic_partition).is_none_or(|(start, end)| start < end) {
+        ensure!(Instant::now() < limit, "{topic_partition} keeps its local records");
         sleep(Duration::from_millis(300)).await;
     }
-    set_local_retention(harness, of, "-2").await
+    set_local_retention(harness, topic_partition, "-2").await
 }
 
-async fn set_local_retention(harness: &Harness, of: &TopicPartition, ms: &str) -> Result<()> {
+async fn set_local_retention(
+    harness: &Harness,
+    topic_partition: &TopicPartition,
+    ms: &str,
+) -> Result<()> {
     let change = [("local.retention.ms".to_owned(), ConfigChange::Set(ms.to_owned()))];
     Ok(harness
         .admin()
-        .alter_configs(&Resource::Topic(of.topic.to_string()), &change, false)
+        .alter_configs(&Resource::Topic(topic_partition.topic.to_string()), &change, false)
         .await?)
 }
 
@@ -338,16 +350,21 @@ async fn check_newest(harness: &Harness, partitions: &[TopicPartition]) -> Resul
     let source =
         verify(harness, good.last().with_context(|| format!("{} are damaged", damaged.len()))?)
             .await?;
-    for of in partitions {
-        let end = end_in(harness, &source, of);
-        ensure!(harness.acknowledged[of].keys().all(|offset| *offset < end), "{of} ends at {end}");
+    for topic_partition in partitions {
+        let end = end_in(harness, &source, topic_partition);
+        ensure!(
+            harness.acknowledged[topic_partition].keys().all(|offset| *offset < end),
+            "{topic_partition} ends at {end}"
+        );
     }
     Ok(())
 }
 
-fn end_in(harness: &Harness, source: &Source, of: &TopicPartition) -> Offset {
+fn end_in(harness: &Harness, source: &Source, topic_partition: &TopicPartition) -> Offset {
     let image = harness.world.metadata.image();
-    let log = image.topic(&of.topic).and_then(|topic| source.backup.log((topic.id, of.partition)));
+    let log = image
+        .topic(&topic_partition.topic)
+        .and_then(|topic| source.backup.log((topic.id, topic_partition.partition)));
     log.map_or(Offset::ZERO, |log| log.end)
 }
 
@@ -377,14 +394,14 @@ async fn restore_any_good_backup(
         harness.world.bucket.apply(BTreeMap::clear);
     }
     second.start_stopped().await?;
-    for of in partitions {
-        let mut expected = harness.acknowledged[of].clone();
-        expected.split_off(&end_in(harness, &source, of));
+    for topic_partition in partitions {
+        let mut expected = harness.acknowledged[topic_partition].clone();
+        expected.split_off(&end_in(harness, &source, topic_partition));
         if !expected.is_empty() {
-            second.acknowledged.insert(of.clone(), expected);
+            second.acknowledged.insert(topic_partition.clone(), expected);
             ensure!(
-                second.read(of).await? == second.acknowledged[of],
-                "the restored {of} has other records"
+                second.read(topic_partition).await? == second.acknowledged[topic_partition],
+                "the restored {topic_partition} has other records"
             );
         }
     }

@@ -115,8 +115,8 @@ impl Shipment {
     /// Checks that the log has every line exactly once.
     pub(super) fn check_exact(&self) -> Result<()> {
         self.check_kept(None)?;
-        let doubled = self.lines.iter().position(|line| line.copies > 1);
-        ensure!(doubled.is_none(), "{} has line {doubled:?} twice", self.partition);
+        let duplicated = self.lines.iter().position(|line| line.copies > 1);
+        ensure!(duplicated.is_none(), "{} has line {duplicated:?} twice", self.partition);
         Ok(())
     }
 

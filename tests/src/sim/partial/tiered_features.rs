@@ -1,5 +1,5 @@
-//! A tiered topic meets the broker's other features, one at a time. The cases that need neither a
-//! full disk nor much time are in `tests/tests/extended/tiers`.
+//! A tiered topic is combined with the broker's other features, one at a time. The cases that need
+//! neither a full disk nor much time are in `tests/tests/extended/tiers`.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use storage::remote::RemoteLog;
 use tokio::time::{Instant, sleep};
 
 use super::harness::{Harness, PROMPTLY, TIMEOUT};
-use super::losses::press;
+use super::losses::apply_disk_pressure;
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::Both;
 use crate::sim::store::StoreFault;
@@ -23,7 +23,7 @@ use crate::sim::store::StoreFault;
 pub(super) enum Case {
     /// The disks of these brokers are under pressure.
     Pressure(&'static [i32]),
-    /// All disks are under pressure, and the store has taken no record.
+    /// All disks are under pressure, and the store has accepted no record.
     PressureWithoutStore,
     /// All disks are under pressure, and the topic has only an active segment, whose remote
     /// segments are old and lack its last record.
@@ -40,7 +40,7 @@ pub(super) enum Case {
     Unreadable,
     /// Requests to the store take longer than a share group's locks last.
     SlowQueue,
-    /// Single fetches meet a slow store, as those of links and of the console do.
+    /// Single fetches read from a slow store, as those of links and of the console do.
     SlowPeeks,
     /// A record is rejected when only the store has it, and the store refuses.
     DeadLetter,
@@ -93,7 +93,7 @@ const HOUR: Duration = Duration::from_secs(3_600);
 /// A cluster with a tiered topic, whose local retention is as long as its retention at first.
 struct Scenario<'a> {
     harness: &'a mut Harness,
-    of: TopicPartition,
+    topic_partition: TopicPartition,
     id: TopicId,
 }
 
@@ -127,7 +127,7 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
         Case::Kill(step) => Box::pin(scenario.kill(step)).await,
     }?;
     scenario.harness.world.bucket.heal();
-    scenario.harness.read(&scenario.of).await.map(drop)
+    scenario.harness.read(&scenario.topic_partition).await.map(drop)
 }
 
 impl<'a> Scenario<'a> {
@@ -135,9 +135,9 @@ impl<'a> Scenario<'a> {
         let new = NewTopic::new("logs")
             .config("remote.storage.enable", "true")
             .config("segment.bytes", "1048576");
-        let of = harness.create(new, &harness.world.shape.brokers()).await?;
+        let topic_partition = harness.create(new, &harness.world.shape.brokers()).await?;
         let id = harness.world.metadata.image().topic("logs").context("no such topic")?.id;
-        let scenario = Self { harness, of, id };
+        let scenario = Self { harness, topic_partition, id };
         scenario.until("the first backup", || scenario.has_objects("backups/")).await?;
         sleep(PROMPTLY).await;
         Ok(scenario)
@@ -148,7 +148,7 @@ impl<'a> Scenario<'a> {
         self.set("retention.min.ms", "1000").await?;
         let deleted = self.fill_trash().await?;
         self.upload().await?;
-        self.press_until(victims, || self.has_offloaded()).await?;
+        self.apply_disk_pressure_until(victims, || self.has_offloaded()).await?;
         let has_followed =
             || self.replicas().iter().all(|replica| replica.local_start > Offset::ZERO);
         self.until("all replicas have followed", has_followed).await?;
@@ -165,7 +165,7 @@ impl<'a> Scenario<'a> {
         self.harness.world.bucket.fail(StoreFault::Refuses, HOUR);
         let deleted = self.fill_trash().await?;
         self.write(RECORDS, RECORD_BYTES).await?;
-        self.press_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
+        self.apply_disk_pressure_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
         ensure!(!self.has_offloaded(), "records leave the disk without an upload");
         Ok(())
     }
@@ -176,7 +176,7 @@ impl<'a> Scenario<'a> {
         self.upload().await?;
         self.write(1, 100).await?;
         sleep(TIMEOUT).await;
-        self.press_until(&[1, 2, 3], || self.has_offloaded()).await?;
+        self.apply_disk_pressure_until(&[1, 2, 3], || self.has_offloaded()).await?;
         sleep(4 * PROMPTLY).await;
         ensure!(!self.is_purged(deleted), "the trash is purged although an offload is enough");
         Ok(())
@@ -203,23 +203,24 @@ impl<'a> Scenario<'a> {
         sleep(TIMEOUT).await;
         let start = self.remote().start;
         ensure!(start == Offset(12), "a budget of 12.5 records keeps those from {start} on");
-        let values = self.harness.acknowledged.entry(self.of.clone()).or_default();
+        let values = self.harness.acknowledged.entry(self.topic_partition.clone()).or_default();
         *values = values.split_off(&start);
         Ok(())
     }
 
     async fn stale_offload(&mut self) -> Result<()> {
         self.upload().await?;
-        let old = self.harness.partition(&self.of);
+        let old = self.harness.partition(&self.topic_partition);
         self.harness.node(NodeId(1)).stop().await;
         self.harness.avoided = Some(NodeId(1));
-        let is_replaced = || self.harness.partition(&self.of).leader > old.leader;
+        let is_replaced = || self.harness.partition(&self.topic_partition).leader > old.leader;
         self.until("another broker leads", is_replaced).await?;
         // The new leader lists its remote segments meanwhile.
         sleep(PROMPTLY).await;
         self.request_offload_twice(old.leader_epoch).await?;
         ensure!(!self.has_offloaded(), "a request of an earlier epoch offloads records");
-        self.request_offload_twice(self.harness.partition(&self.of).leader_epoch).await?;
+        self.request_offload_twice(self.harness.partition(&self.topic_partition).leader_epoch)
+            .await?;
         ensure!(self.has_offloaded(), "a current request offloads nothing");
         Ok(())
     }
@@ -282,10 +283,11 @@ impl<'a> Scenario<'a> {
         self.offload_all().await?;
         self.harness.world.bucket.fail(StoreFault::Slow, HOUR);
         let cluster = self.harness.world.cluster(0);
-        let of = &self.of;
-        let header = cluster.retrying(|| Peek::batch_header(&cluster, of, SEALED)).await?;
+        let topic_partition = &self.topic_partition;
+        let header =
+            cluster.retrying(|| Peek::batch_header(&cluster, topic_partition, SEALED)).await?;
         ensure!(header.is_some_and(|it| it.base_offset == SEALED), "a batch seems to be missing");
-        let peek = Peek::fetch(&cluster, of, Offset::ZERO, 1).await?;
+        let peek = Peek::fetch(&cluster, topic_partition, Offset::ZERO, 1).await?;
         ensure!(peek.fetched_bytes() > 0 || !peek.throttle().is_zero(), "the log seems to end");
         Ok(())
     }
@@ -330,7 +332,7 @@ impl<'a> Scenario<'a> {
     }
 
     async fn write(&mut self, count: usize, bytes: usize) -> Result<()> {
-        Box::pin(self.harness.write(&self.of, (count, bytes), TIMEOUT)).await
+        Box::pin(self.harness.write(&self.topic_partition, (count, bytes), TIMEOUT)).await
     }
 
     /// Writes records, and waits until the store has two segments of them.
@@ -347,7 +349,7 @@ impl<'a> Scenario<'a> {
 
     /// Asks the leader to offload two segments, as a replica under pressure does.
     async fn request_offload(&self, epoch: LeaderEpoch) -> Result<()> {
-        let leader = self.harness.partition(&self.of).leader.context("no leader")?;
+        let leader = self.harness.partition(&self.topic_partition).leader.context("no leader")?;
         let topic_id = self.id.0;
         let leader_epoch = epoch.get();
         let start = NewStart { topic_id, partition: 0, leader_epoch, start: SEALED.get() };
@@ -359,22 +361,26 @@ impl<'a> Scenario<'a> {
     /// Deletes a topic with records, and returns its id.
     async fn fill_trash(&mut self) -> Result<TopicId> {
         let brokers = self.harness.world.shape.brokers();
-        let of = self
+        let topic_partition = self
             .harness
             .create(NewTopic::new("old").config("remote.backup.enable", "false"), &brokers)
             .await?;
-        Box::pin(self.harness.write(&of, (5, RECORD_BYTES), TIMEOUT)).await?;
+        Box::pin(self.harness.write(&topic_partition, (5, RECORD_BYTES), TIMEOUT)).await?;
         let id = self.harness.world.metadata.image().topic("old").context("no such topic")?.id;
-        self.harness.admin().delete_topics(&[of.topic]).await?;
+        self.harness.admin().delete_topics(&[topic_partition.topic]).await?;
         Ok(id)
     }
 
     /// Keeps some disks under slight pressure until a condition is met.
-    async fn press_until(&self, victims: &[i32], is_met: impl Fn() -> bool) -> Result<()> {
+    async fn apply_disk_pressure_until(
+        &self,
+        victims: &[i32],
+        is_met: impl Fn() -> bool,
+    ) -> Result<()> {
         let limit = Instant::now() + TIMEOUT;
         while !is_met() {
             ensure!(Instant::now() < limit, "the pressure frees nothing: {:?}", self.replicas());
-            victims.iter().try_for_each(|id| press(self.harness, NodeId(*id)))?;
+            victims.iter().try_for_each(|id| apply_disk_pressure(self.harness, NodeId(*id)))?;
             sleep(Duration::from_millis(250)).await;
         }
         Ok(())
@@ -385,12 +391,13 @@ impl<'a> Scenario<'a> {
         let settings = [settings, &[("share.auto.offset.reset", "earliest")]].concat();
         self.configure(Resource::Group(GROUP.into()), &settings).await?;
         let cluster = self.harness.world.cluster(1);
-        let topics = vec![self.of.topic.clone()];
+        let topics = vec![self.topic_partition.topic.clone()];
         Ok(ShareConsumer::new(&cluster, ShareOptions::in_group(GROUP), topics))
     }
 
     async fn set(&self, key: &str, value: &str) -> Result<()> {
-        self.configure(Resource::Topic(self.of.topic.to_string()), &[(key, value)]).await
+        self.configure(Resource::Topic(self.topic_partition.topic.to_string()), &[(key, value)])
+            .await
     }
 
     async fn configure(&self, resource: Resource, settings: &[(&str, &str)]) -> Result<()> {
@@ -418,7 +425,8 @@ impl<'a> Scenario<'a> {
         let running = self.harness.fleet.processes.iter().filter(|process| process.runs());
         let found = running.filter_map(|process| {
             let topics = process.broker().registry().topics();
-            let partition = topics.by_id(self.id)?.partition(self.of.partition)?.lock().ok()?;
+            let partition =
+                topics.by_id(self.id)?.partition(self.topic_partition.partition)?.lock().ok()?;
             Some(partition.offsets())
         });
         found.collect()
@@ -430,7 +438,7 @@ impl<'a> Scenario<'a> {
 
     fn remote(&self) -> RemoteLog {
         let image = self.harness.world.metadata.image();
-        image.remote().log((self.id, self.of.partition)).cloned().unwrap_or_default()
+        image.remote().log((self.id, self.topic_partition.partition)).cloned().unwrap_or_default()
     }
 
     fn is_purged(&self, id: TopicId) -> bool {

@@ -62,7 +62,7 @@ const GROUP: &str = "indexers";
 
 /// The topic as it must return.
 struct Original {
-    of: TopicPartition,
+    topic_partition: TopicPartition,
     id: TopicId,
 }
 
@@ -100,18 +100,23 @@ async fn fill(harness: &mut Harness) -> Result<Original> {
     let new = NewTopic::new("logs")
         .config("retention.ms", "123456789")
         .config("min.insync.replicas", "1");
-    let of = harness.create(new, &harness.world.shape.brokers()).await?;
-    harness.write(&of, (20, 1_000), TIMEOUT).await?;
+    let topic_partition = harness.create(new, &harness.world.shape.brokers()).await?;
+    harness.write(&topic_partition, (20, 1_000), TIMEOUT).await?;
     let admin = harness.admin();
     admin
-        .delete_records(&[(of.clone(), Some(START))].into())
+        .delete_records(&[(topic_partition.clone(), Some(START))].into())
         .await?
         .into_iter()
         .try_for_each(|(_, it)| it.map(drop))?;
-    let values = harness.acknowledged.entry(of.clone()).or_default();
+    let values = harness.acknowledged.entry(topic_partition.clone()).or_default();
     *values = values.split_off(&START);
-    admin.commit_offsets(GROUP, &[(of.clone(), CommittedOffset::at(COMMITTED))].into()).await?;
-    Ok(Original { id: harness.world.metadata.image().topic("logs").context("no topic")?.id, of })
+    admin
+        .commit_offsets(GROUP, &[(topic_partition.clone(), CommittedOffset::at(COMMITTED))].into())
+        .await?;
+    Ok(Original {
+        id: harness.world.metadata.image().topic("logs").context("no topic")?.id,
+        topic_partition,
+    })
 }
 
 async fn delete(harness: &mut Harness) -> Result<()> {
@@ -132,26 +137,37 @@ async fn undelete(harness: &mut Harness, original: &Original, name: &str) -> Res
 }
 
 async fn check(harness: &mut Harness, original: &Original, name: &str) -> Result<()> {
-    let of = TopicPartition { topic: topic(name), ..original.of.clone() };
+    let topic_partition = TopicPartition { topic: topic(name), ..original.topic_partition.clone() };
     let image = harness.world.metadata.image();
     ensure!(
         image.topic(name).map(|known| known.id) == Some(original.id),
         "the topic has another id"
     );
-    let retention =
-        image.configs().of_topic(&of.topic).and_then(|values| values.get("retention.ms"));
+    let retention = image
+        .configs()
+        .of_topic(&topic_partition.topic)
+        .and_then(|values| values.get("retention.ms"));
     ensure!(retention.is_some_and(|ms| &**ms == "123456789"), "the topic has lost its settings");
-    let values: Values = harness.acknowledged[&original.of].clone();
-    harness.acknowledged.insert(of.clone(), values.clone());
-    harness.until(&of, "a leader", |now| now.leader.is_some()).await?;
-    ensure!(harness.read(&of).await? == values, "deleted records have returned");
-    ensure!(committed(harness, &of).await? == Some(COMMITTED), "the group has lost its offset");
-    harness.write(&of, (2, 100), TIMEOUT).await?;
-    harness.converge(&of).await
+    let values: Values = harness.acknowledged[&original.topic_partition].clone();
+    harness.acknowledged.insert(topic_partition.clone(), values.clone());
+    harness.until(&topic_partition, "a leader", |now| now.leader.is_some()).await?;
+    ensure!(harness.read(&topic_partition).await? == values, "deleted records have returned");
+    ensure!(
+        committed(harness, &topic_partition).await? == Some(COMMITTED),
+        "the group has lost its offset"
+    );
+    harness.write(&topic_partition, (2, 100), TIMEOUT).await?;
+    harness.converge(&topic_partition).await
 }
 
-async fn committed(harness: &Harness, of: &TopicPartition) -> Result<Option<Offset>> {
-    Ok(harness.admin().committed_offsets(GROUP).await?.remove(of).flatten().map(|it| it.offset))
+async fn committed(harness: &Harness, topic_partition: &TopicPartition) -> Result<Option<Offset>> {
+    Ok(harness
+        .admin()
+        .committed_offsets(GROUP)
+        .await?
+        .remove(topic_partition)
+        .flatten()
+        .map(|it| it.offset))
 }
 
 /// Returns the directories of a node that the topic has had, in the trash or not.
@@ -183,7 +199,7 @@ async fn recreated(harness: &mut Harness, original: &Original, is_one_down: bool
         sleep(super::harness::SESSION + PROMPTLY).await;
     }
     delete(harness).await?;
-    let values = harness.acknowledged.remove(&original.of).unwrap_or_default();
+    let values = harness.acknowledged.remove(&original.topic_partition).unwrap_or_default();
     let new = harness.create(NewTopic::new("logs"), &harness.world.shape.brokers()).await?;
     harness.write(&new, (5, 100), TIMEOUT).await?;
     ensure!(committed(harness, &new).await?.is_none(), "the new topic has inherited an offset");
@@ -200,7 +216,7 @@ async fn recreated(harness: &mut Harness, original: &Original, is_one_down: bool
     );
     harness.converge(&new).await?;
     ensure!(committed(harness, &new).await?.is_none(), "the new topic has got an offset");
-    harness.acknowledged.insert(original.of.clone(), values);
+    harness.acknowledged.insert(original.topic_partition.clone(), values);
     check(harness, original, "old").await
 }
 
@@ -219,8 +235,8 @@ async fn damaged_leader(
     if is_backup_deleted {
         undelete(harness, original, "logs").await?;
     }
-    harness.elect_preferred(&original.of).await?;
-    harness.write(&original.of, (5, 100), TIMEOUT).await?;
+    harness.elect_preferred(&original.topic_partition).await?;
+    harness.write(&original.topic_partition, (5, 100), TIMEOUT).await?;
     delete(harness).await?;
     harness.crash_all(Crash::Killed);
     let dirs = Vec::from_iter(harness.world.shape.dirs());
@@ -255,15 +271,18 @@ async fn no_copy(harness: &mut Harness, original: &Original) -> Result<()> {
     harness.start_stopped().await?;
     harness.admin().undelete_topic(original.id, "logs").await?;
     sleep(TIMEOUT).await;
-    let of = &original.of;
-    let partition = harness.partition(&original.of);
+    let topic_partition = &original.topic_partition;
+    let partition = harness.partition(&original.topic_partition);
     ensure!(
         partition.leader.is_none() && partition.isr.is_empty(),
         "an empty replica leads: {partition:?}"
     );
-    harness.admin().elect_leaders(Election::Unclean, Some(std::slice::from_ref(of))).await?;
+    harness
+        .admin()
+        .elect_leaders(Election::Unclean, Some(std::slice::from_ref(topic_partition)))
+        .await?;
     harness.acknowledged.clear();
-    harness.write(of, (2, 100), TIMEOUT).await
+    harness.write(topic_partition, (2, 100), TIMEOUT).await
 }
 
 async fn power_cuts(harness: &mut Harness, original: &Original) -> Result<()> {
@@ -313,12 +332,16 @@ async fn grace_period_ends(harness: &mut Harness, original: &Original) -> Result
 
 async fn full_disks(harness: &mut Harness, original: &Original) -> Result<()> {
     let other = harness.create(NewTopic::new("other"), &harness.world.shape.brokers()).await?;
-    harness.write(&original.of, (40, 200_000), TIMEOUT).await?;
+    harness.write(&original.topic_partition, (40, 200_000), TIMEOUT).await?;
     for id in harness.world.shape.brokers() {
         harness.world.disk(id).set_capacity(Some(harness.world.disk(id).bytes() + 900_000));
     }
     sleep(PROMPTLY).await;
-    harness.write(&original.of, (40, 200_000), PROMPTLY).await.err().context("no disk is full")?;
+    harness
+        .write(&original.topic_partition, (40, 200_000), PROMPTLY)
+        .await
+        .err()
+        .context("no disk is full")?;
     let limit = Instant::now() + Duration::from_secs(10);
     delete(harness).await?;
     harness.write(&other, (1, 100), limit - Instant::now()).await?;

@@ -38,7 +38,7 @@ impl Control {
 
     /// Advances the time. Broker sessions never expire here: a separate simulation step fences
     /// brokers instead.
-    pub(super) fn pass(&mut self, time: Duration) {
+    pub(super) fn advance(&mut self, time: Duration) {
         self.now = self.now.after(time);
     }
 

@@ -34,7 +34,7 @@ use super::run::Outcome;
 /// The number of random steps in a run.
 const LENGTH: usize = 2_000;
 
-/// The number of rounds of [`HEALING`] within which the replicas must converge.
+/// The number of iterations of [`HEALING`] within which the replicas must converge.
 const HEALING_ITERATIONS: usize = 500;
 
 /// The replicas, the controller, and the messages between them.
@@ -96,7 +96,7 @@ impl World {
         let weights = STEPS.iter().map(|step| step.weight(&mut self.rng));
         let distribution = WeightedIndex::new(weights).expect("some steps always have a weight");
         for _ in 0..LENGTH {
-            self.control.pass(Duration::from_millis(self.rng.random_range(0..200)));
+            self.control.advance(Duration::from_millis(self.rng.random_range(0..200)));
             let step = &STEPS[distribution.sample(&mut self.rng)];
             let id = self.any_node();
             self.take(step, id)?;
@@ -109,7 +109,7 @@ impl World {
     fn heal(&mut self) -> Result<(), String> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         for _ in 0..HEALING_ITERATIONS {
-            self.control.pass(Duration::from_millis(200));
+            self.control.advance(Duration::from_millis(200));
             for id in &ids {
                 HEALING.iter().try_for_each(|step| self.take(step, *id))?;
             }

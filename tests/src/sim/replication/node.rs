@@ -53,12 +53,19 @@ pub(super) struct Process {
     /// The ISR change proposals that are in flight, by request number.
     pub(super) sent: BTreeMap<u64, IsrProposal>,
     /// The proposals to send again.
-    pub(super) open: Vec<IsrProposal>,
+    pub(super) to_retry: Vec<IsrProposal>,
 }
 
 impl Process {
     pub(super) fn new(serial: u64, broker_epoch: i64, image: usize) -> Self {
-        Self { serial, broker_epoch, image, fetch: None, sent: BTreeMap::new(), open: Vec::new() }
+        Self {
+            serial,
+            broker_epoch,
+            image,
+            fetch: None,
+            sent: BTreeMap::new(),
+            to_retry: Vec::new(),
+        }
     }
 }
 
@@ -95,9 +102,14 @@ impl Node {
     pub(super) fn reconcile(&mut self, image: &Image, now: Instant) {
         let mut local = Local::default();
         if self.replica.is_some() {
-            let held =
+            let local_partition =
                 LocalPartition { topic_id: TOPIC_ID, role: self.role, origin: Origin::Assigned };
-            local.topics.entry(topic(TOPIC)).or_default().partitions.insert(PARTITION, held);
+            local
+                .topics
+                .entry(topic(TOPIC))
+                .or_default()
+                .partitions
+                .insert(PARTITION, local_partition);
         }
         for action in plan(self.id, &local, image) {
             match (action, &mut self.replica) {
@@ -123,7 +135,7 @@ impl Node {
     }
 
     fn open_replica(&mut self) {
-        let opening = OpenContext {
+        let open_context = OpenContext {
             topic_id: Some(TOPIC_ID),
             clean_shutdown: false,
             recovery_point: Offset::ZERO,
@@ -132,7 +144,8 @@ impl Node {
         };
         let config = LogConfig { segment_bytes: 2_000, ..LogConfig::default() };
         let files = OpenFiles::new(self.disk.any(), Budget::default());
-        let (log, _) = Log::open(&files, Path::new(TOPIC), config, opening).expect("the log opens");
+        let (log, _) =
+            Log::open(&files, Path::new(TOPIC), config, open_context).expect("the log opens");
         let id = TopicPartition { topic: topic(TOPIC), partition: PARTITION };
         (self.replica, self.role) = (Some(Partition::new(id, TOPIC_ID, log)), IDLE);
         self.forget_verified();

@@ -33,16 +33,16 @@ const FETCH_BYTES: usize = 400;
 pub(super) struct Step {
     pub(super) name: &'static str,
     /// The usual relative frequency.
-    usual: u32,
+    base_weight: u32,
     pub(super) take: fn(&mut World, NodeId) -> Option<String>,
 }
 
 const fn step(
     name: &'static str,
-    usual: u32,
+    base_weight: u32,
     take: fn(&mut World, NodeId) -> Option<String>,
 ) -> Step {
-    Step { name, usual, take }
+    Step { name, base_weight, take }
 }
 
 const START: Step = step("start", 8, World::start);
@@ -96,8 +96,8 @@ impl Step {
     /// Draws the relative frequency for one run. Each of the rarest steps, mostly faults, is left
     /// out of half of the runs.
     pub(super) fn weight(&self, rng: &mut SmallRng) -> u32 {
-        let is_left_out = self.usual == 1 && rng.random();
-        if is_left_out { 0 } else { self.usual * [1, 2, 4][rng.random_range(0..3)] }
+        let is_left_out = self.base_weight == 1 && rng.random();
+        if is_left_out { 0 } else { self.base_weight * [1, 2, 4][rng.random_range(0..3)] }
     }
 }
 
@@ -235,7 +235,7 @@ impl World {
         let brokers = self.control.images[process.image].brokers();
         let serves = |id, epoch| brokers.check_in_sync(id, epoch, false).is_ok();
         let new = replica.propose(self.control.now(), LAG_MAX, serves);
-        let proposal = new.or_else(|| process.open.pop())?;
+        let proposal = new.or_else(|| process.to_retry.pop())?;
         let IsrProposal { epoch, partition_epoch, in_sync, joining, .. } = proposal.clone();
         let change = IsrChange {
             topic_id: TOPIC_ID,
@@ -258,7 +258,7 @@ impl World {
         process.fetch = None;
         let unanswered = std::mem::take(&mut process.sent).into_values();
         process
-            .open
+            .to_retry
             .extend(unanswered.map(|one| IsrProposal { has_unanswered_attempt: true, ..one }));
         Some(format!("broker {id}"))
     }
@@ -273,9 +273,9 @@ impl World {
     }
 
     fn any_message(&mut self, is_late: bool) -> Option<usize> {
-        let those = self.network.iter().enumerate().filter(|(_, one)| one.is_late == is_late);
-        let those: Vec<usize> = those.map(|(index, _)| index).collect();
-        those.get(self.rng.random_range(0..those.len().max(1))).copied()
+        let candidates = self.network.iter().enumerate().filter(|(_, one)| one.is_late == is_late);
+        let candidates: Vec<usize> = candidates.map(|(index, _)| index).collect();
+        candidates.get(self.rng.random_range(0..candidates.len().max(1))).copied()
     }
 
     fn delay(&mut self) -> Option<String> {
@@ -372,7 +372,7 @@ impl World {
         let (process, replica) = self.node(id).serving()?;
         let mut proposal = process.sent.remove(&number)?;
         if replica.proposal_rejected(&mut proposal, decision.err()?) == ProposalStatus::Retry {
-            process.open.push(proposal);
+            process.to_retry.push(proposal);
         }
         Some(())
     }

@@ -23,7 +23,7 @@ fn health(bootstrap: &str) -> Vec<String> {
 }
 
 /// The findings of `doctor` that are not "ok", except for those that depend on the test machine.
-fn complaints(bootstrap: &str) -> Vec<String> {
+fn problems(bootstrap: &str) -> Vec<String> {
     let ignored = ["| ok |", "open files |", "memory maps |", "log dir /"];
     let mut rows = doctor(bootstrap);
     rows.retain(|row| !ignored.iter().any(|text| row.contains(text)));
@@ -47,7 +47,7 @@ fn doctor_warns_of_topics_that_depend_on_one_broker() {
     let sapwood = |words: &str| run_sapwood(&at, words).expect("it succeeds");
     sapwood("topic create safe");
     sapwood("topic create pair -r 2 -c min.insync.replicas=1");
-    await_rows(&[], || complaints(&at));
+    await_rows(&[], || problems(&at));
     sapwood("topic create single -r 1");
     sapwood("topic create strict -c min.insync.replicas=3");
     sapwood("topic create lax -c min.insync.replicas=1");
@@ -56,7 +56,7 @@ fn doctor_warns_of_topics_that_depend_on_one_broker() {
         "replication | warning | topics whose min.insync.replicas requires every replica refuse acks=all while one broker is down: strict |",
         "replication | warning | topics with min.insync.replicas=1 may acknowledge acks=all writes that only one broker has: lax |",
     ];
-    await_rows(&warnings, || complaints(&at));
+    await_rows(&warnings, || problems(&at));
     // The broker caps min.insync.replicas=2 at the single replica.
     assert_eq!(sapwood("topic list --under-min-isr -o name"), "");
 }
@@ -72,7 +72,7 @@ fn doctor_warns_of_an_open_listener_beside_an_authorizer() {
     .expect("a broker");
     let at = broker.address().to_string();
     run_sapwood(&at, "topic create single").expect("a topic");
-    await_rows(&[], || complaints(&at));
+    await_rows(&[], || problems(&at));
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     broker.stop().expect("the broker stops");
     broker
@@ -83,7 +83,7 @@ fn doctor_warns_of_an_open_listener_beside_an_authorizer() {
         })
         .expect("the broker restarts");
     let warning = "listener OPEN of broker 1 | warning | it does not authenticate clients";
-    await_rows(&[warning], || complaints(&at));
+    await_rows(&[warning], || problems(&at));
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn doctor_warns_of_a_loopback_address_if_the_cluster_is_reached_at_another() {
     // Linux connects 0.0.0.0 to this machine, but it is not a loopback address.
     let at = format!("0.0.0.0:{}", broker.address().port());
     let warning = "address of broker 1 | warning | it advertises the loopback address 127.0.0.1,";
-    await_rows(&[warning], || complaints(&at));
+    await_rows(&[warning], || problems(&at));
 }
 
 #[test]
@@ -248,8 +248,8 @@ async fn an_unreachable_broker_fills_the_isr_and_acknowledges_nothing_that_only_
     let at = cluster.brokers[0].address().to_string();
     run_sapwood(&at, "topic create witness --replica-assignment 1:2:4 -c min.insync.replicas=2")
         .expect("a topic");
-    let witness = TopicName::new("witness").expect("a valid name");
-    until(&client, &witness, |_, isr| isr == nodes(&[1, 2])).await;
+    let probe_topic = TopicName::new("witness").expect("a valid name");
+    until(&client, &probe_topic, |_, isr| isr == nodes(&[1, 2])).await;
     let topic = create(&client, 1, &[3, 4], 2).await;
     until(&client, &topic, |_, isr| isr.len() == 2).await;
     write(&client, &topic, 1, 0..10).await;

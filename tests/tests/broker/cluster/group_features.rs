@@ -10,10 +10,15 @@ use sapwood_tests::test_client::TestClient;
 use crate::moving_groups::{EARLIEST, WORKERS, Worker, prepare, set, write};
 
 /// Sets the levels of both features.
-async fn change(client: &TestClient, levels: [i16; 2], how: UpgradeType) -> Result<(), String> {
+async fn change(
+    client: &TestClient,
+    levels: [i16; 2],
+    upgrade_type: UpgradeType,
+) -> Result<(), String> {
     let changes = ["share.version", "streams.version"].into_iter().zip(levels);
     let changes = changes.map(|(name, level)| FeatureChange { name: name.into(), level });
-    let changed = client.admin().update_features(&Vec::from_iter(changes), how, false).await;
+    let changed =
+        client.admin().update_features(&Vec::from_iter(changes), upgrade_type, false).await;
     changed.map_err(|error| error.to_string())
 }
 

@@ -35,9 +35,10 @@ async fn write(client: &TestClient, topic: &TopicName, count: usize) {
 }
 
 /// Waits until partition 0 has this start and this end.
-async fn await_extent(client: &TestClient, topic: &TopicName, extent: (i64, i64)) {
-    let has_it =
-        async || client.extent(&partition(topic, 0)).await.is_ok_and(|found| found == extent);
+async fn await_offset_bounds(client: &TestClient, topic: &TopicName, bounds: (i64, i64)) {
+    let has_it = async || {
+        client.offset_bounds(&partition(topic, 0)).await.is_ok_and(|found| found == bounds)
+    };
     wait::until_async("the copy to catch up", LIMIT, has_it).await.expect("the copy catches up");
 }
 
@@ -86,7 +87,7 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
     let before = BTreeMap::from([(partition(&topic, 0), Some(Offset(4)))]);
     source.admin().delete_records(&before).await.expect("the records are deleted");
     link(&here, &old).await;
-    await_extent(&here, &topic, (4, 10)).await;
+    await_offset_bounds(&here, &topic, (4, 10)).await;
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
     let theirs = source.cluster().refresh(TopicSelection::All).await.expect("metadata");
     let ours = here.cluster().refresh(TopicSelection::All).await.expect("metadata");
@@ -111,7 +112,7 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
     here.admin().change_link(finish).await.expect("the link ends");
     let written = here.write([Record::new(topic.clone(), "x")]).await;
     written.expect("a local producer is not mistaken for one of the source's");
-    await_extent(&here, &topic, (4, 11)).await;
+    await_offset_bounds(&here, &topic, (4, 11)).await;
 }
 
 #[tokio::test]
@@ -123,15 +124,16 @@ async fn group_offsets_follow_the_source() {
     let here = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     write(&source, &topic, 10).await;
-    let of = partition(&topic, 0);
+    let topic_partition = partition(&topic, 0);
     for (group, offset) in [("behind", 7), ("ahead", 12)] {
-        let offsets = Committed::from([(of.clone(), CommittedOffset::at(Offset(offset)))]);
+        let offsets =
+            Committed::from([(topic_partition.clone(), CommittedOffset::at(Offset(offset)))]);
         source.admin().commit_offsets(group, &offsets).await.expect("the offset is committed");
     }
     link(&here, &old).await;
     let committed = async |group: &str| {
         let offsets = here.admin().committed_offsets(group).await.unwrap_or_default();
-        offsets.get(&of).cloned().flatten().map(|committed| committed.offset.get())
+        offsets.get(&topic_partition).cloned().flatten().map(|committed| committed.offset.get())
     };
     let is_copied = async || committed("behind").await == Some(7);
     wait::until_async("the offset", LIMIT, is_copied).await.expect("the offset is copied");
@@ -157,7 +159,7 @@ async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recrea
         old.restart().expect("the source restarts");
         write(&source, &topic, 10).await;
         new.brokers[iteration].restart().expect("the broker restarts");
-        await_extent(&here, &topic, (0, end)).await;
+        await_offset_bounds(&here, &topic, (0, end)).await;
     }
     let copied = content(&here, &topic).await;
     assert_eq!(copied, content(&source, &topic).await);
@@ -184,18 +186,18 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
     let update = async |spec: LinkSpec| here.admin().update_link(spec).await.expect("an update");
     let throttled = LinkSpec { bytes_per_second_max: Some(1), ..spec(&old) };
     here.admin().create_link(throttled).await.expect("the link is created");
-    await_extent(&here, &topic, (0, 1)).await;
+    await_offset_bounds(&here, &topic, (0, 1)).await;
     source.write(large()).await.expect("a batch is written");
     assert_eq!(content(&here, &topic).await.len(), 1, "the first batch has used the rate of hours");
     update(spec(&old)).await;
-    await_extent(&here, &topic, (0, 4)).await;
+    await_offset_bounds(&here, &topic, (0, 4)).await;
 
     let without = LinkSpec { exclude_topics: vec!["orders".into()], ..spec(&old) };
     update(without.clone()).await;
     await_stop(&here).await;
     write(&source, &topic, 1).await;
     update(spec(&old)).await;
-    await_extent(&here, &topic, (0, 5)).await;
+    await_offset_bounds(&here, &topic, (0, 5)).await;
 
     update(without).await;
     await_stop(&here).await;
@@ -203,7 +205,7 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
     assert!(deleted.expect("a response").iter().all(|(_, outcome)| outcome.is_ok()));
     write(&source, &topic, 1).await;
     update(spec(&old)).await;
-    await_extent(&here, &topic, (0, 6)).await;
+    await_offset_bounds(&here, &topic, (0, 6)).await;
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
 }
 
@@ -223,10 +225,10 @@ async fn a_new_producer_is_not_mistaken_for_one_in_a_copied_log() {
         write(&source, &topic, 1).await;
     }
     link(&here, &old).await;
-    await_extent(&here, &topic, (0, 2)).await;
+    await_offset_bounds(&here, &topic, (0, 2)).await;
     run_sapwood(&new.address().to_string(), "link finish old --force --yes").expect("the end");
     write(&here, &topic, 1).await;
-    await_extent(&here, &topic, (0, 3)).await;
+    await_offset_bounds(&here, &topic, (0, 3)).await;
 }
 
 #[tokio::test]
@@ -256,14 +258,14 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
     source.admin().alter_configs(&resource, &pause, false).await.expect("compaction is paused");
     let aborted = source.leave_open("aborted", record("g")).await.expect("a transaction");
     aborted.abort_transaction().await.expect("the transaction is aborted");
-    await_extent(&source, &topic, (0, 15)).await;
+    await_offset_bounds(&source, &topic, (0, 15)).await;
 
     link(&here, &old).await;
-    await_extent(&here, &topic, (0, 15)).await;
+    await_offset_bounds(&here, &topic, (0, 15)).await;
     new.kill();
     new.restart().expect("the broker restarts");
     source.write([record("h")]).await.expect("a record is written");
-    await_extent(&here, &topic, (0, 16)).await;
+    await_offset_bounds(&here, &topic, (0, 16)).await;
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
     let committed = here.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
     let offsets: Vec<i64> = committed.into_values().flatten().map(|one| one.offset.get()).collect();
@@ -289,7 +291,7 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     write(&source, &topic, 10).await;
     old.brokers[1].kill();
     write(&source, &topic, 5).await;
-    await_extent(&here, &topic, (0, 15)).await;
+    await_offset_bounds(&here, &topic, (0, 15)).await;
 
     old.brokers[0].kill();
     old.brokers[1].restart().expect("the broker restarts");
@@ -297,7 +299,7 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     wait::until_async("the loss of the leader", LIMIT, has_no_leader).await.expect("in time");
     succeeds_in_time(&old, &["topic", "elect", "orders", "--unclean", "--yes"]);
     write(&source, &topic, 8).await;
-    await_extent(&here, &topic, (0, 18)).await;
+    await_offset_bounds(&here, &topic, (0, 18)).await;
     let expected = content(&source, &topic).await;
     assert_eq!(content(&here, &topic).await, expected);
     assert!(has_event(&here, "truncated orders-0 from offset 15 to 10").await);
@@ -311,7 +313,7 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     new.brokers[first - 1].kill();
     let here = TestClient::to(new.brokers[first % 3].address());
     write(&source, &topic, 1).await;
-    await_extent(&here, &topic, (0, 19)).await;
+    await_offset_bounds(&here, &topic, (0, 19)).await;
     assert_eq!(content(&here, &topic).await[..18], expected);
 }
 
@@ -326,7 +328,7 @@ async fn a_transaction_that_hangs_after_the_loss_of_the_source_is_found_at_once(
     let _open =
         source.leave_open("t", Record::new(topic.clone(), "x")).await.expect("a transaction");
     link(&here, &old).await;
-    await_extent(&here, &topic, (0, 1)).await;
+    await_offset_bounds(&here, &topic, (0, 1)).await;
     let run = |broker: &Sapwood, words: &str| {
         let address = broker.address().to_string();
         let line = Vec::from_iter(words.split(' ').chain(["-b", &address]));

@@ -35,8 +35,8 @@ fn create(broker: &Sapwood, names: &[TopicName]) {
             .with_num_partitions(1)
             .with_replication_factor(3)
     };
-    for some in names.chunks(100) {
-        let request = CreateTopicsRequest::default().with_topics(some.iter().map(topic).collect());
+    for chunk in names.chunks(100) {
+        let request = CreateTopicsRequest::default().with_topics(chunk.iter().map(topic).collect());
         let created = RawClient::connect(broker.address()).call(7, &request);
         assert!(created.topics.iter().all(|one| one.error_code == 0), "{created:?}");
     }

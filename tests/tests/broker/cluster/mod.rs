@@ -69,19 +69,20 @@ fn pipelined_produce_requests_time_out_together() {
     assert_eq!(created.code, Some(0), "{created:?}");
     let mut client = RawClient::connect(cluster.brokers[0].address());
     let mut write = |count| -> Vec<i16> {
-        let answers = client.call_at_once(count, 9, &one_record("late", 1_000));
-        let code = |answer: &ProduceResponse| answer.responses[0].partition_responses[0].error_code;
-        answers.iter().map(code).collect()
+        let responses = client.call_at_once(count, 9, &one_record("late", 1_000));
+        let code =
+            |response: &ProduceResponse| response.responses[0].partition_responses[0].error_code;
+        responses.iter().map(code).collect()
     };
     wait::until("the leader to serve", Duration::from_secs(30), || (write(1) == [0]).then_some(()))
         .expect("in time");
     let others = [cluster.brokers[1].pid(), cluster.brokers[2].pid()];
     others.iter().copied().for_each(signal::freeze);
     let began = wait::now();
-    let answers = write(5);
+    let responses = write(5);
     let took = began.elapsed();
     others.iter().copied().for_each(signal::thaw);
-    assert_eq!(answers, [7; 5], "REQUEST_TIMED_OUT");
+    assert_eq!(responses, [7; 5], "REQUEST_TIMED_OUT");
     assert!(took < Duration::from_secs(3), "requests did not time out together: {took:?}");
 }
 
@@ -109,9 +110,9 @@ fn a_consumer_fetches_from_the_replica_in_its_rack() {
             .with_rack_id(StrBytes::from_static_str(rack))
             .with_topics(vec![topic]);
         let mut client = RawClient::connect(cluster.brokers[broker - 1].address());
-        let answer = client.call(11, &request).responses.remove(0).partitions.remove(0);
-        let bytes = answer.records.map_or(0, |records| records.len());
-        (answer.error_code, answer.preferred_read_replica.0, bytes > 0)
+        let response = client.call(11, &request).responses.remove(0).partitions.remove(0);
+        let bytes = response.records.map_or(0, |records| records.len());
+        (response.error_code, response.preferred_read_replica.0, bytes > 0)
     };
     let is_sent = || (fetch(1, "r3") == (0, 3, false)).then_some(());
     wait::until("broker 3 to be in sync", Duration::from_secs(30), is_sent)

@@ -13,7 +13,7 @@ use sapwood_tests::test_client::{TestClient, partitions_of};
 use tokio::sync::watch;
 
 const PARTITIONS: i32 = 1_000;
-const ROUNDS: usize = 15;
+const ITERATIONS: usize = 15;
 /// The number of records written at a time.
 const BATCH: usize = 5_000;
 
@@ -29,10 +29,11 @@ async fn write_until(stop: watch::Receiver<bool>, client: TestClient, topic: Top
 }
 
 /// Reassigns all partitions to these two brokers, and returns how long it took.
-async fn settle_on(replicas: [i32; 2], client: &TestClient, topic: &TopicName) -> Duration {
+async fn reassign_all_to(replicas: [i32; 2], client: &TestClient, topic: &TopicName) -> Duration {
     let began = wait::now();
     let replicas = nodes(&replicas);
-    let moves = partitions_of(topic, PARTITIONS).map(|of| (of, replicas.clone()));
+    let moves =
+        partitions_of(topic, PARTITIONS).map(|topic_partition| (topic_partition, replicas.clone()));
     client.admin().reassign(&moves.collect::<Vec<_>>()).await.expect("it succeeds");
     until(client, topic, |leader, isr| {
         isr.len() == 2 && replicas.iter().all(|id| isr.contains(id)) && leader.is_some()
@@ -53,15 +54,15 @@ async fn a_thousand_partitions_lose_nothing_while_reassignments_are_cancelled_an
     let writing = tokio::spawn(write_until(stop.subscribe(), client.clone(), topic.clone()));
     let mut rng = StdRng::seed_from_u64(27);
     let mut brokers = nodes(&[1, 2, 3, 4]);
-    for _ in 0..ROUNDS {
+    for _ in 0..ITERATIONS {
         let mut targets = Vec::new();
-        for of in partitions_of(&topic, PARTITIONS) {
+        for topic_partition in partitions_of(&topic, PARTITIONS) {
             if rng.random_bool(0.3) {
                 continue;
             }
             brokers.shuffle(&mut rng);
             let replicas: Vec<NodeId> = brokers[..rng.random_range(1..=3)].to_vec();
-            targets.push((of, rng.random_bool(0.7).then_some(replicas)));
+            targets.push((topic_partition, rng.random_bool(0.7).then_some(replicas)));
         }
         let change = client.admin().reassign_each(&targets, ReplicationFactor::MayChange).await;
         change.expect("the controller answers");
@@ -70,7 +71,7 @@ async fn a_thousand_partitions_lose_nothing_while_reassignments_are_cancelled_an
     stop.send_replace(true);
     let written = BATCH * writing.await.expect("every record is acknowledged");
     for replicas in [[1, 2], [3, 4], [1, 2]] {
-        let took = settle_on(replicas, &client, &topic).await;
+        let took = reassign_all_to(replicas, &client, &topic).await;
         println!("{PARTITIONS} partitions with {written} records were moved in {took:?}");
     }
     assert_eq!(count(&client, &topic, PARTITIONS).await, written);

@@ -85,9 +85,11 @@ impl Linked {
 
     /// Waits until both logs end at this offset.
     async fn await_ends(&self, end: i64) {
-        let of = partition(&self.topic, 0);
+        let topic_partition = partition(&self.topic, 0);
         for client in [&self.source, &self.here] {
-            let has_all = async || client.extent(&of).await.is_ok_and(|found| found.1 == end);
+            let has_all = async || {
+                client.offset_bounds(&topic_partition).await.is_ok_and(|found| found.1 == end)
+            };
             wait::until_async("the end of the log", LIMIT, has_all).await.expect("in time");
         }
     }
@@ -205,8 +207,8 @@ async fn a_switch_waits_for_a_group_whose_coordinator_is_down() {
     .expect("a source");
     let client = TestClient::to(cluster.brokers[0].address()).cluster();
     let coordinator = client.coordinator_of(CoordinatorType::Group, "readers").await;
-    let place = usize::try_from(coordinator.expect("a coordinator").get() - 1).expect("an index");
-    let mut coordinator = cluster.brokers.remove(place);
+    let index = usize::try_from(coordinator.expect("a coordinator").get() - 1).expect("an index");
+    let mut coordinator = cluster.brokers.remove(index);
     let link = Linked::of(cluster.brokers.remove(0), Sapwood::start().expect("a broker")).await;
     link.source.write([link.record(0), link.record(1)]).await.expect("records");
     link.commit(1).await;

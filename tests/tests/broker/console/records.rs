@@ -12,16 +12,16 @@ use super::console_client::{ConsoleClient, assert_fails, between, escape, text};
 /// pages that were truncated.
 pub(super) fn search(console_client: &ConsoleClient, query: &str) -> (Vec<i32>, usize) {
     let mut found = Vec::new();
-    let mut cut_short = 0;
+    let mut truncated = 0;
     let mut next = Some(format!("/topics/t/records?{query}"));
     while let Some(path) = next {
         let page = console_client.complete(&path);
         found.extend(numbers(&page));
-        cut_short += usize::from(page.contains("The search stopped"));
+        truncated += usize::from(page.contains("The search stopped"));
         next =
             between(&page, "rel=\"next\" href=\"", "\"").pop().map(|to| to.replace("&amp;", "&"));
     }
-    (found, cut_short)
+    (found, truncated)
 }
 
 #[tokio::test]
@@ -114,8 +114,8 @@ async fn a_search_says_when_it_stops_and_skips_only_oversized_batches() {
     let record = |n: i32, bytes| Record::new(topic.clone(), format!("n={n};{}", " ".repeat(bytes)));
     client.write((0..100).map(|n| record(n, 900_000))).await.expect("records are written");
     for order in ["newest", "oldest"] {
-        let (numbers, cut_short) = search(&console_client, &format!("value=0%3B&order={order}"));
-        assert_eq!((numbers.len(), cut_short > 0), (10, true), "{order}: {numbers:?}");
+        let (numbers, truncated) = search(&console_client, &format!("value=0%3B&order={order}"));
+        assert_eq!((numbers.len(), truncated > 0), (10, true), "{order}: {numbers:?}");
     }
 
     let options = ProducerOptions {

@@ -23,7 +23,7 @@ async fn a_throttled_move_survives_restarts_and_ends_when_the_throttle_is_remove
     disks.broker.restart().expect("the broker recovers");
     disks.broker.stop().expect("a clean shutdown");
     disks.broker.restart().expect("the broker restarts");
-    assert_eq!(disks.places(&of).await, [Some(false), Some(true)]);
+    assert_eq!(disks.replica_states(&of).await, [Some(false), Some(true)]);
     disks.throttle(ConfigChange::Delete).await;
     disks.await_only_in(&of, 1).await;
     disks.assert_complete(&of).await;
@@ -36,7 +36,7 @@ async fn a_move_to_the_current_dir_cancels_the_move_for_good() {
     assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, None);
     disks.broker.kill();
     disks.broker.restart().expect("the broker recovers");
-    assert_eq!(disks.places(&of).await, [Some(false), None]);
+    assert_eq!(disks.replica_states(&of).await, [Some(false), None]);
     disks.await_only_in(&of, 0).await;
     disks.assert_complete(&of).await;
 }

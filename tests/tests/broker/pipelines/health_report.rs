@@ -193,7 +193,7 @@ async fn members_that_never_commit_have_a_backlog_in_both_protocols() {
     pipeline.write("logs", 7, 10).await;
     let options = ConsumerOptions { auto_commit: None, ..Member::options("classic") };
     let classic = Member::join(&pipeline.client(), &name("logs"), options);
-    let has_joined = async || classic.events().share() > 0;
+    let has_joined = async || classic.events().assignment_size() > 0;
     wait::until_async("an assignment", LIMIT, has_joined).await.expect("it joins");
     let mut modern = RawClient::connect(pipeline.0.address());
     let topics = vec![protocol::messages::TopicName("logs".into())];

@@ -15,7 +15,7 @@ async fn a_reset_or_a_deletion_fences_a_window_that_is_still_loaded() {
     queue.write(5);
     let mut ada = queue.join("ada");
     ada.take(5);
-    ada.decide(0..5, AcknowledgeType::Accept);
+    ada.acknowledge(0..5, AcknowledgeType::Accept);
     let refused = admin.alter_share_offsets(GROUP, &start).await.expect_err("it has a member");
     assert_eq!(refused.code(), Some(ErrorCode::NonEmptyGroup));
     assert!(admin.delete_groups(&[GROUP]).await.expect("a response")[0].1.is_err());
@@ -29,8 +29,8 @@ async fn a_reset_or_a_deletion_fences_a_window_that_is_still_loaded() {
     assert_eq!(admin.list_groups().await.expect("a list"), []);
     let mut eve = queue.join("eve");
     assert_eq!(eve.take(9), counted(0..5, 1));
-    assert_ne!(bob.try_decide(2..5, AcknowledgeType::Accept), ErrorCode::None);
-    eve.decide(0..5, AcknowledgeType::Accept);
+    assert_ne!(bob.try_acknowledge(2..5, AcknowledgeType::Accept), ErrorCode::None);
+    eve.acknowledge(0..5, AcknowledgeType::Accept);
     eve.leave();
     admin
         .delete_share_offsets(GROUP, &[TOPIC])
@@ -54,7 +54,7 @@ async fn a_start_beyond_the_end_of_the_partition_is_explained() {
         || queue.run("group describe workers").contains("beyond the end").then_some(());
     wait::until("the reason", LIMIT, is_explained).expect("the leader gives it");
     queue.write(4);
-    assert_eq!(ada.take_offsets(9), [3, 4]);
+    assert_eq!(ada.acquire_offsets(9), [3, 4]);
 }
 
 #[tokio::test]
@@ -107,7 +107,7 @@ async fn locks_and_deliveries_are_raised_and_limited_without_a_restart() {
     };
     await_lock(&mut ada, 7_200_000);
     for count in 2..=30 {
-        ada.decide(0..1, AcknowledgeType::Release);
+        ada.acknowledge(0..1, AcknowledgeType::Release);
         assert_eq!(ada.take(1), [(0, count)]);
     }
     queue.run("cluster config set group.share.max.record.lock.duration.ms=60000");

@@ -26,8 +26,8 @@ async fn await_end(queue: &Queue, end: i64) {
 fn reject(queue: &Queue, offsets: Range<i64>) -> Worker {
     let mut ada = queue.join("ada");
     for offset in offsets {
-        assert_eq!(ada.take_offsets(1), [offset]);
-        ada.decide(offset..offset + 1, AcknowledgeType::Reject);
+        assert_eq!(ada.acquire_offsets(1), [offset]);
+        ada.acknowledge(offset..offset + 1, AcknowledgeType::Reject);
     }
     ada
 }
@@ -63,7 +63,7 @@ async fn dead_letters_wait_for_their_topic_even_across_a_crash() {
     ]);
     let mut ada = queue.join("ada");
     ada.take(2);
-    ada.decide(0..2, AcknowledgeType::Reject);
+    ada.acknowledge(0..2, AcknowledgeType::Reject);
     await_blocker(&queue, "topic dlq.jobs does not exist").await;
     assert_eq!(queue.progress().await, (Some(0), Some(2)));
     queue.broker.kill();
@@ -111,7 +111,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);
-    ada.decide(0..1, AcknowledgeType::Reject);
+    ada.acknowledge(0..1, AcknowledgeType::Reject);
     let dead_letter = queue.dead_letters(1).await.remove(0);
     assert_eq!(
         (dead_letter.value, dead_letter.headers.len()),
@@ -235,7 +235,7 @@ async fn a_connection_is_not_idle_while_its_member_holds_a_record() {
         idle.assert_idle();
         await_close(idle.client);
     }
-    ada.decide(0..1, AcknowledgeType::Accept);
+    ada.acknowledge(0..1, AcknowledgeType::Accept);
     await_close(ada.client);
 }
 
@@ -250,8 +250,8 @@ async fn a_new_group_that_skips_records_says_so() {
     assert!(queue.run("group describe workers").contains(TRACE));
     assert!(http::get(queue.http, "/events").expect("the page").body.contains(TRACE));
     queue.write(1);
-    assert_eq!(ada.take_offsets(9), [3]);
-    ada.decide(3..4, AcknowledgeType::Accept);
+    assert_eq!(ada.acquire_offsets(9), [3]);
+    ada.acknowledge(3..4, AcknowledgeType::Accept);
     assert_eq!(queue.describe().await.blockers, [""; 0]);
     assert_eq!(queue.broker.child().output().matches("skips earlier records").count(), 1);
 }

@@ -16,13 +16,13 @@ async fn members_share_a_partition_and_each_acknowledgement_has_its_effect() {
     let mut bob = queue.join("bob");
     assert_eq!((ada.take(4), bob.take(4)), (counted(0..4, 1), counted(4..8, 1)));
     assert_eq!(
-        bob.try_decide(3..5, AcknowledgeType::Accept),
+        bob.try_acknowledge(3..5, AcknowledgeType::Accept),
         ErrorCode::InvalidRecordState,
         "offset 3 is not his"
     );
-    ada.decide(0..2, AcknowledgeType::Accept);
-    ada.decide(2..3, AcknowledgeType::Release);
-    ada.decide(3..4, AcknowledgeType::Reject);
+    ada.acknowledge(0..2, AcknowledgeType::Accept);
+    ada.acknowledge(2..3, AcknowledgeType::Release);
+    ada.acknowledge(3..4, AcknowledgeType::Reject);
     assert_eq!(queue.progress().await, (Some(2), Some(7)));
     assert_eq!(bob.take(9), [(2, 2), (8, 1), (9, 1)]);
     let state = queue.describe().await;
@@ -77,7 +77,7 @@ async fn a_group_can_start_at_an_age() {
         Record::new(name(TOPIC), "job").timestamp(TimestampMs(wait::wall_ms() - minutes * 60_000))
     };
     queue.write_batch([aged(120), aged(90), aged(30), aged(0)]);
-    assert_eq!(queue.join("ada").take_offsets(9), [2, 3]);
+    assert_eq!(queue.join("ada").acquire_offsets(9), [2, 3]);
 }
 
 #[tokio::test]
@@ -86,14 +86,14 @@ async fn one_slow_record_does_not_stall_its_partition() {
     queue.write(1_000);
     let mut slow = queue.join("slow");
     let mut quick = queue.join("quick");
-    assert_eq!(slow.take_offsets(1), [0]);
+    assert_eq!(slow.acquire_offsets(1), [0]);
     for first in (1..991).step_by(99) {
         assert_eq!(quick.take(500), counted(first..first + 99, 1));
         slow.assert_idle();
         assert!(
             queue.describe().await.blockers[0].contains("share.partition.max.record.locks=100")
         );
-        quick.decide(first..first + 99, AcknowledgeType::Accept);
+        quick.acknowledge(first..first + 99, AcknowledgeType::Accept);
     }
     assert_eq!(queue.progress().await, (Some(0), Some(10)));
 }
@@ -111,7 +111,7 @@ async fn a_lock_expires_and_a_record_is_given_up_at_the_limit() {
     let asked_at = wait::now();
     assert_eq!((ada.take(1), bob.take(1)), (vec![(0, 1)], vec![(0, 2)]));
     assert!(asked_at.elapsed() >= Duration::from_secs(1));
-    assert_eq!(ada.try_decide(0..1, AcknowledgeType::Renew), ErrorCode::InvalidRecordState);
+    assert_eq!(ada.try_acknowledge(0..1, AcknowledgeType::Renew), ErrorCode::InvalidRecordState);
     queue.await_count("abandoned_records", ",reason=\"delivery_limit\"", 1.0);
     queue.await_count("lock_timeouts", "", 2.0);
     ada.assert_idle();
@@ -127,12 +127,12 @@ async fn a_poison_record_costs_only_itself() {
     let mut ada = queue.join("ada");
     let mut accepted = 0;
     while queue.progress().await.1 != Some(0) {
-        let offsets = ada.take_offsets(500);
+        let offsets = ada.acquire_offsets(500);
         let acknowledge_type =
             if offsets.contains(&17) { AcknowledgeType::Release } else { AcknowledgeType::Accept };
         accepted += if acknowledge_type == AcknowledgeType::Accept { offsets.len() } else { 0 };
         for offset in offsets {
-            ada.decide(offset..offset + 1, acknowledge_type);
+            ada.acknowledge(offset..offset + 1, acknowledge_type);
         }
     }
     assert_eq!(accepted, 39);
@@ -200,8 +200,8 @@ async fn only_committed_records_are_delivered_if_the_group_wants_that() {
     ada.assert_idle();
     committed.commit_transaction().await.expect("it commits");
     aborted.abort_transaction().await.expect("it aborts");
-    assert_eq!(ada.take_offsets(9), [1, 2]);
-    ada.decide(1..3, AcknowledgeType::Accept);
+    assert_eq!(ada.acquire_offsets(9), [1, 2]);
+    ada.acknowledge(1..3, AcknowledgeType::Accept);
     ada.assert_idle();
     assert_eq!(queue.progress().await, (Some(5), Some(0)));
 }
@@ -216,7 +216,7 @@ async fn deleted_records_are_counted_and_skipped() {
     ada.take(2);
     queue.run("topic trim jobs --offset 20 --yes");
     assert_eq!(ada.take(3), counted(20..23, 1));
-    ada.decide(0..2, AcknowledgeType::Accept);
+    ada.acknowledge(0..2, AcknowledgeType::Accept);
     queue.await_count("abandoned_records", ",reason=\"deleted\"", 18.0);
 }
 

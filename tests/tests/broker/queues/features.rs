@@ -23,13 +23,13 @@ async fn a_backoff_grows_while_other_records_flow() {
     ada.take(1);
     for (count, backoff) in (2..).zip([200, 400, 500, 500]) {
         let released_at = wait::now();
-        ada.decide(0..1, AcknowledgeType::Release);
+        ada.acknowledge(0..1, AcknowledgeType::Release);
         // A member that reconnects does not start the backoff again, and does not cut it short.
         ada = queue.join("ada");
         assert_eq!(ada.take(1), [(0, count)]);
         assert!(released_at.elapsed() >= Duration::from_millis(backoff));
     }
-    ada.decide(0..1, AcknowledgeType::Release);
+    ada.acknowledge(0..1, AcknowledgeType::Release);
     assert_eq!(
         header(&queue.dead_letters(1).await[0], "__dlq.errors.message"),
         "Offset delivery count exceeded the threshold."
@@ -39,9 +39,9 @@ async fn a_backoff_grows_while_other_records_flow() {
         .await
         .expect("it is valid");
     queue.write(2);
-    assert_eq!(ada.take_offsets(1), [1]);
-    ada.decide(1..2, AcknowledgeType::Release);
-    assert_eq!((ada.take_offsets(9), queue.describe().await.waiting), (vec![2], 1));
+    assert_eq!(ada.acquire_offsets(1), [1]);
+    ada.acknowledge(1..2, AcknowledgeType::Release);
+    assert_eq!((ada.acquire_offsets(9), queue.describe().await.waiting), (vec![2], 1));
 }
 
 #[tokio::test]
@@ -58,7 +58,7 @@ async fn due_records_overtake_waiting_ones() {
     let mut ada = queue.join("ada");
     let mut offsets = Vec::new();
     while offsets.len() < 3 {
-        offsets.extend(ada.take_offsets(9));
+        offsets.extend(ada.acquire_offsets(9));
         assert!(!offsets.contains(&1) || wait::wall_ms() >= soon);
     }
     offsets.sort_unstable();
@@ -66,7 +66,7 @@ async fn due_records_overtake_waiting_ones() {
     queue.await_count("malformed_time_headers", "", 1.0);
     queue.await_count("capped_delays", "", 1.0);
     queue.set(&[("share.delivery.delay.max.ms", "1000")]).await.expect("it is valid");
-    assert_eq!(ada.take_offsets(9), [0]);
+    assert_eq!(ada.acquire_offsets(9), [0]);
 }
 
 #[tokio::test]
@@ -113,7 +113,7 @@ async fn an_old_backlog_expires_and_is_counted() {
         queue.write_batch(std::iter::repeat_n(old.clone(), 1_000));
     }
     queue.write(1);
-    assert_eq!(queue.join("ada").take_offsets(500), [30_000]);
+    assert_eq!(queue.join("ada").acquire_offsets(500), [30_000]);
     queue.await_count("abandoned_records", ",reason=\"expired\"", 30_000.0);
 }
 
@@ -126,15 +126,15 @@ async fn a_stuck_key_blocks_only_itself_and_a_batch_is_not_sent_again_and_again(
     let mut ada = queue.join("ada");
     let mut bob = queue.join("bob");
     let mut bytes = 0;
-    assert_eq!(ada.take_offsets(1), [0]);
+    assert_eq!(ada.acquire_offsets(1), [0]);
     for offset in 2..202 {
         let response = bob.fetch(500, 30_000);
         bytes +=
             results(&response).flat_map(|it| &it.records).map(bytes::Bytes::len).sum::<usize>();
         assert_eq!(acquired(&response), [(offset, 1)]);
-        bob.decide(offset..offset + 1, AcknowledgeType::Accept);
+        bob.acknowledge(offset..offset + 1, AcknowledgeType::Accept);
     }
     assert!(bytes < 5 * 200 * 100, "{bytes}");
-    ada.decide(0..1, AcknowledgeType::Release);
+    ada.acknowledge(0..1, AcknowledgeType::Release);
     assert_eq!((bob.take(9), queue.describe().await.blocked), (vec![(0, 2)], 1));
 }

@@ -29,7 +29,7 @@ async fn malformed_acknowledgements_change_nothing() {
     ] {
         assert_eq!(ada.send_batches(vec![good(), bad.clone()], false), wanted, "{bad:?}");
     }
-    assert_eq!(ada.try_decide(0..1, AcknowledgeType::Renew), ErrorCode::InvalidRecordState);
+    assert_eq!(ada.try_acknowledge(0..1, AcknowledgeType::Renew), ErrorCode::InvalidRecordState);
     assert_eq!(queue.describe().await.held, 10);
     assert_eq!(ada.send_batches(vec![batch(0..3, &[1, 0, 3])], false), ErrorCode::None);
     assert_eq!(queue.progress().await, (Some(3), Some(7)));
@@ -107,7 +107,7 @@ async fn sessions_follow_their_epochs_and_have_limits() {
         results(&eve.fetch(1, 30_000)).map(|it| code(it.error_code)).collect::<Vec<_>>(),
         [ErrorCode::UnknownTopicId]
     );
-    ada.decide(0..1, AcknowledgeType::Accept);
+    ada.acknowledge(0..1, AcknowledgeType::Accept);
     assert_eq!(queue.progress().await, (Some(2), Some(1)));
 }
 

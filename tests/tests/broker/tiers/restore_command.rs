@@ -5,7 +5,7 @@ use std::fs;
 
 use engine::metadata::backup::{Backup, BackupKind, BackupName};
 use sapwood_tests::fixtures::laptop::Laptop;
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::wait;
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use super::LIMIT;
 /// A laptop whose `sapwood dev` has written one record and a backup of it, and has stopped.
 struct Fixture {
     laptop: Laptop,
-    folder: Folder,
+    folder: TempStore,
     /// The options that name the store.
     store: String,
 }
@@ -22,7 +22,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Self {
         let laptop = Laptop::with_free_ports();
-        let folder = Folder::create();
+        let folder = TempStore::create();
         let store = format!(
             "--override remote.store.url=file://{} --override remote.backup.interval.ms=200",
             folder.root().display()

@@ -103,7 +103,7 @@ async fn outages(mut browser: Browser) {
     fixture.shows(1, "/brokers", r"Broker 1 \S+ rack a up .* Broker 2 \S+ rack b down");
 
     fixture.cluster.brokers[0].kill();
-    fixture.cluster.brokers[0].restart_alone().expect("it starts");
+    fixture.cluster.brokers[0].restart_without_waiting().expect("it starts");
     let waiting = r"waiting for a majority of the controllers\. .* Nodes 2 and 3 do not accept connections\. Start node 2 or 3\.";
     browser.sees("starting", &fixture, (1, "/"), waiting);
 

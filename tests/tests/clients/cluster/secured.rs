@@ -40,7 +40,7 @@ fn secure_controllers(cluster: &mut Cluster, key_store: &Path, ca: &Path) {
         });
     }
     for broker in &mut cluster.brokers {
-        broker.restart_alone().expect("the broker restarts");
+        broker.restart_without_waiting().expect("the broker restarts");
     }
     succeeds_in_time(cluster, &["cluster", "health"]);
 }

@@ -49,7 +49,7 @@ async fn each_fetch_needs_the_group_and_the_topics_of_its_session() {
     assert_eq!(ada.take(1), [(0, 1)]);
     // Another user's session with the same member id is another session.
     assert_eq!(queue.join("ada").take(1), [(1, 1)]);
-    ada.decide(0..1, AcknowledgeType::Accept);
+    ada.acknowledge(0..1, AcknowledgeType::Accept);
     queue.run("acl create --deny ada --operation read --topic jobs");
     let unnamed = ShareFetchRequest { topics: Vec::new(), ..ada.request(1, 0) };
     let response = ada.client.call(2, &unnamed);
@@ -197,7 +197,7 @@ fn replace_settings(queue: &Queue, settings: &[(&str, &str)]) -> ErrorCode {
 fn reject_one(queue: &Queue) -> Worker {
     let mut worker = queue.join("worker");
     worker.take(1);
-    worker.decide(0..1, AcknowledgeType::Reject);
+    worker.acknowledge(0..1, AcknowledgeType::Reject);
     worker
 }
 
@@ -370,12 +370,12 @@ async fn the_quota_of_one_dead_letter_topic_does_not_delay_another() {
     queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
     queue.write(1);
     let mut ada = queue.join("ada");
-    assert_eq!(ada.take_offsets(1), [0]);
-    ada.decide(0..1, AcknowledgeType::Reject);
+    assert_eq!(ada.acquire_offsets(1), [0]);
+    ada.acknowledge(0..1, AcknowledgeType::Reject);
     queue.await_count("dead_letters", "", 1.0);
     queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
-    assert_eq!(ada.take_offsets(1), [1]);
-    ada.decide(1..2, AcknowledgeType::Reject);
+    assert_eq!(ada.acquire_offsets(1), [1]);
+    ada.acknowledge(1..2, AcknowledgeType::Reject);
     queue.await_count("dead_letters", "", 2.0);
     assert_eq!(queue.dead_letters(1).await.len(), 1);
     let failures =
@@ -396,8 +396,8 @@ async fn a_default_quota_for_users_does_not_pause_dead_letters() {
     queue.run("quota set --user * --produce 1KB");
     let mut ada = queue.join("ada");
     for (offset, letters) in [(0, 1.0), (1, 2.0)] {
-        assert_eq!(ada.take_offsets(1), [offset]);
-        ada.decide(offset..offset + 1, AcknowledgeType::Reject);
+        assert_eq!(ada.acquire_offsets(1), [offset]);
+        ada.acknowledge(offset..offset + 1, AcknowledgeType::Reject);
         queue.await_count("dead_letters", "", letters);
     }
     let failures =

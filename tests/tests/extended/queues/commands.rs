@@ -75,8 +75,8 @@ impl OperatedQueue {
     async fn reject(&self, offsets: Range<i64>, total: usize) {
         let mut ada = self.join("ada");
         for offset in offsets {
-            assert_eq!(ada.take_offsets(1), [offset]);
-            ada.decide(offset..offset + 1, AcknowledgeType::Reject);
+            assert_eq!(ada.acquire_offsets(1), [offset]);
+            ada.acknowledge(offset..offset + 1, AcknowledgeType::Reject);
         }
         self.dead_letters(total).await;
         ada.leave();
@@ -277,7 +277,7 @@ async fn a_forged_dead_letter_does_not_steer_a_replay_and_can_be_skipped() {
         Vec::from_iter(queue.jobs(1).await.into_iter().filter_map(|it| it.value)),
         ["1", "2"]
     );
-    let payments = queue.client().extent(&partition(&name("payments"), 0)).await;
+    let payments = queue.client().offset_bounds(&partition(&name("payments"), 0)).await;
     assert_eq!(payments.expect("the offsets"), (0, 0));
 }
 

@@ -101,7 +101,7 @@ async fn waiting_members_split_a_short_backlog() {
 async fn a_backoff_follows_every_kind_of_failure() {
     let failures: [fn(Worker) -> Option<Worker>; 4] = [
         |mut releases| {
-            releases.decide(0..1, AcknowledgeType::Release);
+            releases.acknowledge(0..1, AcknowledgeType::Release);
             Some(releases)
         },
         |_disconnects| None,
@@ -145,11 +145,11 @@ async fn a_load_does_not_read_the_finished_records() {
     while end <= 20_000 {
         let start = end;
         end += ada.take(500).len() as i64;
-        ada.decide(start..end, AcknowledgeType::Accept);
+        ada.acknowledge(start..end, AcknowledgeType::Accept);
     }
     queue.broker.kill();
     queue.broker.restart().expect("it starts");
     queue.write_batch([job("noon")]);
-    assert_eq!(queue.join("bob").take_offsets(9), [20_001]);
+    assert_eq!(queue.join("bob").acquire_offsets(9), [20_001]);
     queue.await_count("malformed_time_headers", "", 1.0);
 }

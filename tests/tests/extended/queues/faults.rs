@@ -27,7 +27,7 @@ async fn acknowledgements_and_delivery_counts_survive_pruning_and_a_crash() {
         (1..2, AcknowledgeType::Release),
         (3..5, AcknowledgeType::Accept),
     ] {
-        ada.decide(at, it);
+        ada.acknowledge(at, it);
     }
     let is_pruned = async || {
         let states = Vec::from_iter(
@@ -39,7 +39,7 @@ async fn acknowledgements_and_delivery_counts_survive_pruning_and_a_crash() {
         })
     };
     wait::until_async("one snapshot", LIMIT, is_pruned).await.expect("the state topic is pruned");
-    ada.decide(5..6, AcknowledgeType::Reject);
+    ada.acknowledge(5..6, AcknowledgeType::Reject);
     queue.broker.kill();
     queue.broker.restart().expect("it starts");
     assert_eq!(queue.join("bob").take(9), [(1, 2), (2, 1)]);
@@ -61,8 +61,8 @@ async fn a_full_disk_accepts_acknowledgements_and_keeps_dead_letters_waiting() {
     };
     wait::until("a full disk", LIMIT, is_full).expect("the broker notices");
     ada.take(2);
-    ada.decide(0..1, AcknowledgeType::Accept);
-    ada.decide(1..2, AcknowledgeType::Reject);
+    ada.acknowledge(0..1, AcknowledgeType::Accept);
+    ada.acknowledge(1..2, AcknowledgeType::Reject);
     let is_explained =
         async || queue.describe().await.blockers.iter().any(|why| why.contains("is full"));
     wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
@@ -91,7 +91,7 @@ async fn compacted_records_do_not_become_dead_letters() {
     let mut worker = queue.join("ada");
     let is_finished = async || {
         for (offset, _) in acquired(&worker.fetch(10, 100)) {
-            worker.decide(offset..offset + 1, AcknowledgeType::Release);
+            worker.acknowledge(offset..offset + 1, AcknowledgeType::Release);
         }
         queue.progress().await.0 == Some(6)
     };
@@ -114,7 +114,7 @@ async fn the_copy_of_a_link_gets_no_dead_letters() {
     queue.write(1);
     let mut ada = queue.join("ada");
     ada.take(1);
-    ada.decide(0..1, AcknowledgeType::Reject);
+    ada.acknowledge(0..1, AcknowledgeType::Reject);
     let is_explained = async || {
         queue.describe().await.blockers.iter().any(|why| why.contains("is the copy of a link"))
     };
@@ -131,7 +131,7 @@ async fn a_group_continues_in_an_undeleted_topic() {
     queue.write(4);
     let mut ada = queue.join("ada");
     ada.take(3);
-    ada.decide(0..2, AcknowledgeType::Accept);
+    ada.acknowledge(0..2, AcknowledgeType::Accept);
     queue.run("topic delete jobs --yes");
     let is_gone = || {
         results(&ada.fetch(1, 100))
@@ -142,7 +142,7 @@ async fn a_group_continues_in_an_undeleted_topic() {
     ada.heartbeat(0);
     queue.run("topic undelete jobs");
     queue.client().write([Record::new(name(TOPIC), "job")]).await.expect("it is served again");
-    assert_eq!(queue.join("bob").take_offsets(9), [2, 3, 4]);
+    assert_eq!(queue.join("bob").acquire_offsets(9), [2, 3, 4]);
 }
 
 /// An unclean election can lose a state, or records that it calls accepted.
@@ -153,7 +153,7 @@ async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
         queue.write(5);
         let mut ada = queue.join("ada");
         ada.take(5);
-        ada.decide(0..5, AcknowledgeType::Accept);
+        ada.acknowledge(0..5, AcknowledgeType::Accept);
         queue.set(&[("share.auto.offset.reset", "latest")]).await.expect("it is valid");
         queue.broker.stop().expect("it stops");
         for folder in
@@ -166,7 +166,7 @@ async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
         queue.broker.restart().expect("it starts");
         drop(queue.client().admin().elect_leaders(client::admin::Election::Unclean, None).await);
         queue.client().write([Record::new(name(TOPIC), "job")]).await.expect("it is written");
-        assert_eq!(queue.join("bob").take_offsets(1), [0], "{lost}");
+        assert_eq!(queue.join("bob").acquire_offsets(1), [0], "{lost}");
     }
 }
 

@@ -129,7 +129,7 @@ macro_rules! moves {
             $fixture.client.write([job("b")]).await.expect("producers are served");
             $fixture.bob_at(1).assert_idle();
             assert_eq!($fixture.leader().await, Some(1));
-            $fixture.ada.decide(0..1, AcknowledgeType::Accept);
+            $fixture.ada.acknowledge(0..1, AcknowledgeType::Accept);
             $fixture.assert_after_the_move(&[(1, 1), (2, 1)]).await;
         }
     )+};
@@ -155,7 +155,7 @@ moves! {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_election_that_ends_in_time_succeeds() {
     let mut fixture = Fixture::start(&[]).await;
-    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    fixture.ada.acknowledge(0..1, AcknowledgeType::Accept);
     fixture.reassign(&[2, 1, 3]).await;
     assert_eq!(fixture.elect(60_000), ErrorCode::None);
     fixture.assert_after_the_move(&[(1, 1)]).await;
@@ -166,7 +166,7 @@ async fn a_member_cannot_hold_up_a_move_beyond_the_limit() {
     let mut fixture = Fixture::start(&[]).await;
     fixture.reassign(&[2, 3]).await;
     fixture.await_pause().await;
-    fixture.ada.decide(0..1, AcknowledgeType::Renew);
+    fixture.ada.acknowledge(0..1, AcknowledgeType::Renew);
     fixture.run("cluster config set group.share.handover.timeout.ms=500");
     fixture.assert_after_the_move(&[(0, 1)]).await;
 }
@@ -189,7 +189,7 @@ async fn delivery_resumes_when_a_move_is_cancelled() {
     fixture.client.write([job("b")]).await.expect("a record");
     fixture.reassign(&[1, 2, 3]).await;
     assert_eq!(fixture.bob_at(1).take(9), [(2, 1)]);
-    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    fixture.ada.acknowledge(0..1, AcknowledgeType::Accept);
     assert_eq!(fixture.ada.take(1), [(1, 1)]);
 }
 
@@ -202,8 +202,8 @@ async fn a_new_epoch_of_the_same_leader_keeps_the_locks_and_stores_the_outcomes(
     fixture.client.write([job("b"), job("b")]).await.expect("records");
     let mut bob = fixture.bob_at(1);
     assert_eq!(bob.take(9), [(2, 1)]);
-    bob.decide(2..3, AcknowledgeType::Accept);
-    fixture.ada.decide(0..1, AcknowledgeType::Accept);
+    bob.acknowledge(2..3, AcknowledgeType::Accept);
+    fixture.ada.acknowledge(0..1, AcknowledgeType::Accept);
     fixture.cluster.brokers[0].kill();
     fixture.await_move().await;
     fixture.cluster.brokers[0].restart().expect("it starts");

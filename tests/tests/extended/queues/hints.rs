@@ -46,7 +46,7 @@ impl Leaders {
         let mut this = Self { cluster, busy, idle };
         this.write();
         this.busy.take(1);
-        this.busy.decide(0..1, AcknowledgeType::Accept);
+        this.busy.acknowledge(0..1, AcknowledgeType::Accept);
         this.await_quiet();
         this
     }
@@ -88,15 +88,15 @@ async fn a_fetch_does_not_wait_while_another_leader_has_a_backlog() {
         it.write();
     }
     it.assert_hinted();
-    assert_eq!(it.busy.take_offsets(1), [1]);
+    assert_eq!(it.busy.acquire_offsets(1), [1]);
     // The job takes longer than one hint holds.
     let began = wait::now();
     while began.elapsed() < QUIET {
         it.assert_hinted();
     }
-    assert_eq!(it.busy.take_offsets(1), [2]);
+    assert_eq!(it.busy.acquire_offsets(1), [2]);
     it.await_quiet();
-    it.busy.decide(1..2, AcknowledgeType::Release);
+    it.busy.acknowledge(1..2, AcknowledgeType::Release);
     it.assert_hinted();
 }
 
@@ -111,7 +111,7 @@ async fn a_backlog_behind_the_limit_on_locks_is_hinted_only_when_there_is_capaci
         held += it.busy.take(100).len();
     }
     it.await_quiet();
-    it.busy.decide(1..2, AcknowledgeType::Accept);
+    it.busy.acknowledge(1..2, AcknowledgeType::Accept);
     it.assert_hinted();
 }
 
@@ -121,7 +121,7 @@ async fn a_record_is_hinted_only_after_its_backoff() {
     it.write();
     it.busy.take(1);
     it.await_quiet();
-    it.busy.decide(1..2, AcknowledgeType::Release);
+    it.busy.acknowledge(1..2, AcknowledgeType::Release);
     assert!(!it.is_cut_short(QUIET));
     it.assert_hinted();
     assert_eq!(it.busy.take(1), [(1, 2)]);

@@ -99,8 +99,8 @@ async fn a_tenant_is_charged_for_a_dead_letter_that_waits_for_its_topic() {
     let mut ada = queue.join("ada");
     for offset in 0..2 {
         queue.write_batch([Record::new(name(TOPIC), vec![b'x'; 500_000])]);
-        assert_eq!(ada.take_offsets(1), [offset]);
-        ada.decide(offset..offset + 1, AcknowledgeType::Reject);
+        assert_eq!(ada.acquire_offsets(1), [offset]);
+        ada.acknowledge(offset..offset + 1, AcknowledgeType::Reject);
         queue.await_count("dead_letters", "", 1.0);
     }
     let held = || {

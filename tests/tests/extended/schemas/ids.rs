@@ -7,7 +7,7 @@ use protocol::ids::TopicName;
 use sapwood_tests::fixtures::cluster::{short_timeouts, succeeds_in_time};
 use sapwood_tests::fixtures::replicas;
 use sapwood_tests::fixtures::restores::restore;
-use sapwood_tests::fixtures::tiers::{Folder, await_backup};
+use sapwood_tests::fixtures::tiers::{TempStore, await_backup};
 use sapwood_tests::process::{Cluster, Sapwood, wait};
 use sapwood_tests::test_client::TestClient;
 
@@ -140,7 +140,7 @@ async fn known_schemas_are_served_without_a_leader_and_an_unclean_election_skips
 
 #[tokio::test]
 async fn a_restored_cluster_has_the_schemas_of_its_backup_and_skips_ids_once() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let schema = record("kept", "int");
     let broker = Sapwood::start_with(|properties| {
         folder.configure(properties);

@@ -67,6 +67,6 @@ fn a_certificate_from_the_same_authority_does_not_authorize_a_node() {
     intruder.configure(|properties| {
         properties.set("ssl.keystore.location", &eve);
     });
-    intruder.restart_alone().expect("the process starts");
+    intruder.restart_without_waiting().expect("the process starts");
     await_denial(&cluster.brokers[0].properties().dir().join("audit.log"), "User:CN=eve");
 }

@@ -10,7 +10,7 @@ use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::messages::{FetchRequest, ListOffsetsRequest, ProduceRequest, TopicName};
 use sapwood_tests::fixtures::logins::add_logins;
-use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, list_offset};
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, TempStore, list_offset};
 use sapwood_tests::process::{Sapwood, forget_peak_bytes, peak_bytes, run_sapwood, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::raw_producer::write;
@@ -117,7 +117,7 @@ fn the_time_in_every_work_queue_counts_toward_the_request_quota() {
 
 #[test]
 fn a_search_in_the_store_counts_toward_the_request_quota() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let broker = Sapwood::start_with(|properties| folder.configure(properties)).expect("a broker");
     run(&broker, "topic create large -p 1 -c remote.storage.enable=true -c local.retention.ms=1");
     let mut client = RawClient::connect(broker.address());

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use client::producer::Record;
 use protocol::ids::Offset;
 use sapwood_tests::fixtures::cluster::short_timeouts;
-use sapwood_tests::fixtures::tiers::{Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{LATEST, TempStore};
 use sapwood_tests::process::{Cluster, Properties, wait};
 use storage::remote::{RemoteSegment, verified_batches};
 
@@ -29,7 +29,7 @@ fn eager_cleaner(properties: &mut Properties) {
 }
 
 /// Starts a broker whose topic has the key `gone`, and waits until the store has it.
-async fn start(folder: &Folder) -> Tiered {
+async fn start(folder: &TempStore) -> Tiered {
     let tiered = Tiered::start_with(folder, eager_cleaner);
     tiered.log.create(&format!("-p 1 {COMPACTED}"));
     put_remote_segment(&tiered.log, "gone").await;
@@ -93,7 +93,7 @@ fn has_value(keys: &Keys, key: &str) -> bool {
 
 /// Reads the store as a restore does. Returns `None` unless its remote segments are one sequence
 /// from the start of the log.
-fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
+fn replay(folder: &TempStore) -> Option<(Vec<RemoteSegment>, Keys)> {
     let mut names = folder.remote_segment_names();
     let mut keys = Keys::new();
     let mut end = Offset::ZERO;
@@ -124,7 +124,7 @@ fn replay(folder: &Folder) -> Option<(Vec<RemoteSegment>, Keys)> {
 
 #[track_caller]
 fn await_store(
-    folder: &Folder,
+    folder: &TempStore,
     is_wanted: impl Fn(&[RemoteSegment], &Keys) -> bool,
 ) -> (Vec<RemoteSegment>, Keys) {
     let found =
@@ -135,7 +135,7 @@ fn await_store(
 
 #[tokio::test]
 async fn a_tombstone_stays_until_the_store_has_it() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;
     let away = folder.root().with_file_name("away");
@@ -157,7 +157,7 @@ async fn a_tombstone_stays_until_the_store_has_it() {
 
 #[tokio::test]
 async fn a_broker_that_no_longer_uploads_removes_tombstones() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = start(&folder).await;
     tiered.await_collections();
     let restarted = tiered.broker.restart_with(|properties| {
@@ -178,7 +178,7 @@ async fn a_broker_that_no_longer_uploads_removes_tombstones() {
 
 #[tokio::test]
 async fn a_full_copy_replaces_obsolete_remote_segments_in_the_same_leader_epoch() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = start(&folder).await;
     let first = folder.remote_segments()[0].epoch_range;
     let log = &tiered.log;
@@ -204,7 +204,7 @@ async fn a_full_copy_replaces_obsolete_remote_segments_in_the_same_leader_epoch(
 
 #[tokio::test]
 async fn the_value_of_a_deleted_key_is_removed_from_the_store_after_the_compaction_lag() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = start(&folder).await;
     let log = &tiered.log;
     // The obsolete value is less than half of the remote segments, so their size does not trigger a
@@ -231,7 +231,7 @@ async fn the_value_of_a_deleted_key_is_removed_from_the_store_after_the_compacti
 
 #[tokio::test]
 async fn a_damaged_copy_is_replaced() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let _tiered = start(&folder).await;
     let damaged = folder.remote_segment_names()[0];
     fs::remove_file(folder.root().join(damaged.key())).expect("the remote segment is removed");
@@ -243,7 +243,7 @@ async fn a_damaged_copy_is_replaced() {
 
 #[tokio::test]
 async fn a_new_leader_continues_the_copy() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         folder.configure(properties);

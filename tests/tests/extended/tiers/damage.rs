@@ -4,7 +4,7 @@ use std::fs;
 
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::restores::{restore, try_restore};
-use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, LATEST_TIERED};
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, LATEST_TIERED, TempStore};
 use sapwood_tests::process::{Properties, run_sapwood, wait};
 use tempfile::TempDir;
 
@@ -16,7 +16,7 @@ fn without_gc(properties: &mut Properties) {
 }
 
 /// Writes the history to a new topic, and waits until the store has it too.
-fn upload(tiered: &Tiered, folder: &Folder, options: &str) {
+fn upload(tiered: &Tiered, folder: &TempStore, options: &str) {
     tiered.log.create(options);
     tiered.log.write(0..HISTORY);
     wait::until("the remote segments", LIMIT, || {
@@ -34,7 +34,7 @@ fn commands_in(advice: &str) -> Vec<&str> {
 #[tokio::test]
 async fn a_remote_segment_that_is_empty_or_corrupt_is_uploaded_again_before_its_records_leave_the_disk()
  {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start_with(&folder, without_gc);
     upload(&tiered, &folder, "-p 1 -c remote.storage.enable=true");
     let names = folder.remote_segment_names();
@@ -56,7 +56,7 @@ async fn a_remote_segment_that_is_empty_or_corrupt_is_uploaded_again_before_its_
 
 #[tokio::test]
 async fn the_garbage_collection_has_unread_remote_segments_repaired_even_by_a_new_leader() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         _ = properties.set("remote.scrub.interval.ms", "600")
     });
@@ -79,7 +79,7 @@ async fn the_garbage_collection_has_unread_remote_segments_repaired_even_by_a_ne
 
 #[tokio::test]
 async fn no_backup_is_good_until_the_only_copy_is_put_back() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     tiered.await_backup();
     let path = folder.root().join(folder.remote_segment_names()[2].key());
@@ -110,7 +110,7 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
 
 #[tokio::test]
 async fn the_advice_for_a_remote_segment_that_is_lost_for_good_keeps_all_other_records() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     let lost = folder.remote_segment_names()[2];
     fs::remove_file(folder.root().join(lost.key())).expect("the remote segment is removed");
@@ -135,14 +135,14 @@ async fn the_advice_for_a_remote_segment_that_is_lost_for_good_keeps_all_other_r
 
 #[tokio::test]
 async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_others() {
-    let old = Folder::create();
+    let old = TempStore::create();
     let mut tiered = Tiered::with_history(&old);
     tiered.log.write(HISTORY..2 * HISTORY);
     wait::until("the remote segments", LIMIT, || {
         (tiered.log.offset(LATEST_TIERED) > HISTORY + HISTORY / 2).then_some(())
     })
     .expect("they count");
-    let new = Folder::create();
+    let new = TempStore::create();
     tiered
         .broker
         .restart_with(|properties| new.configure(properties))
@@ -179,7 +179,7 @@ async fn a_new_bucket_gets_the_local_records_and_no_good_backup_without_the_othe
 
 #[test]
 fn a_verification_reads_the_damage_that_a_dry_run_misses() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).await_backup();
     let dir = TempDir::new().expect("a directory");
     let mut node = Properties::alone(dir.path());
@@ -208,7 +208,7 @@ fn a_verification_reads_the_damage_that_a_dry_run_misses() {
 
 #[test]
 fn a_corrupt_incremental_segment_invalidates_only_the_backups_that_need_it() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties.set("remote.backup.keep.ms", "3600000").set("remote.scrub.interval.ms", "1");
     });

@@ -1,7 +1,7 @@
 //! Deletions move the log start, and the garbage collection removes the unneeded remote segments.
 
 use protocol::ErrorCode;
-use sapwood_tests::fixtures::tiers::{EARLIEST, Folder};
+use sapwood_tests::fixtures::tiers::{EARLIEST, TempStore};
 use sapwood_tests::process::{run_sapwood, wait};
 use storage::remote::IncrementalSegmentName;
 
@@ -9,7 +9,7 @@ use super::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 #[tokio::test]
 async fn a_trim_inside_a_remote_segment_survives_a_crash() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     let mut remote_segments = folder.remote_segments();
     tiered.log.run("topic trim logs -o 1001 -y");
@@ -25,7 +25,7 @@ async fn a_trim_inside_a_remote_segment_survives_a_crash() {
 
 #[tokio::test]
 async fn retention_deletes_whole_remote_segments_by_size_and_by_time() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_history(&folder);
     let remote_segments = folder.remote_segments();
 
@@ -52,7 +52,7 @@ async fn retention_deletes_whole_remote_segments_by_size_and_by_time() {
 
 #[test]
 fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     // The records are three hours old.
     let tiered =
         Tiered::start_with(&folder, |properties| _ = properties.set("log.retention.hours", "1"));
@@ -79,7 +79,7 @@ fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes(
 
 #[tokio::test]
 async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     let remote_segments = folder.remote_segments();
     tiered.log.run("topic delete logs -y");
@@ -101,7 +101,7 @@ async fn a_deleted_topic_keeps_its_history_until_it_is_purged() {
 #[tokio::test]
 async fn a_second_cluster_in_the_store_stops_both_garbage_collections_until_its_backups_are_discarded()
  {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let first = Tiered::with_history(&folder);
     let own = folder.remote_segments();
     let second = Tiered::beside(&folder);

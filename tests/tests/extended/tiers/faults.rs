@@ -9,7 +9,7 @@ use protocol::ids::NodeId;
 use sapwood_tests::fixtures::cluster::short_timeouts;
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::replicas::{nodes, until};
-use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, LATEST, TempStore};
 use sapwood_tests::process::{Cluster, run_sapwood, wait};
 use sapwood_tests::test_client::partition;
 
@@ -32,7 +32,7 @@ fn assert_unavailable(log: &Log, offset: i64) {
 
 #[tokio::test]
 async fn a_partition_that_has_lost_its_directory_continues_after_its_history() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     tiered.broker.stop().expect("the broker stops");
     fs::remove_dir_all(tiered.broker.properties().log_dir().join("logs-0")).expect("it is removed");
@@ -47,7 +47,7 @@ async fn a_partition_that_has_lost_its_directory_continues_after_its_history() {
 
 #[tokio::test]
 async fn a_new_replica_copies_only_the_tail_and_serves_the_history_when_it_leads() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         folder.configure(properties);
@@ -83,7 +83,7 @@ fn segment_bases(dir: &Path) -> Vec<i64> {
 
 #[tokio::test]
 async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_trimmed() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     let names = folder.remote_segment_names();
     let missing = names[2];
@@ -113,7 +113,7 @@ async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_tr
 
 #[tokio::test]
 async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_history(&folder);
     let log = &tiered.log;
     let away = folder.root().with_file_name("away");
@@ -134,7 +134,7 @@ async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
 
 #[test]
 fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
     // A new leader does not know the times of the remote segments.
@@ -144,7 +144,7 @@ fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
 
 #[test]
 fn the_tools_name_the_records_that_the_store_withholds() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_history(&folder);
     fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
     assert_unavailable(&tiered.log, 0);

@@ -8,7 +8,7 @@ use client::admin::{ConfigChange, LinkSpec};
 use client::producer::Record;
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::tiers::{
-    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, Folder, LATEST,
+    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST, TempStore,
 };
 use sapwood_tests::fixtures::two_disks::TwoDisks;
 use sapwood_tests::process::wait;
@@ -20,7 +20,7 @@ use super::{END, HISTORY, LIMIT, Tiered};
 
 #[tokio::test]
 async fn the_store_replaces_a_segment_that_no_replica_can_repair() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start_with(&folder, |it| _ = it.set("log.verify.interval.ms", "2000"));
     let log = &tiered.log;
     log.create("-p 1 -c remote.storage.enable=true -c segment.bytes=1048576");
@@ -38,7 +38,7 @@ async fn the_store_replaces_a_segment_that_no_replica_can_repair() {
 
 #[tokio::test]
 async fn uploads_continue_during_and_after_a_move_between_disks() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let dirs = |root: &Path| ["a", "b"].map(|name| root.join(name));
     let Tiered { broker, log, .. } = Tiered::start_with(&folder, |properties| {
         let [a, b] = dirs(properties.dir());
@@ -64,7 +64,7 @@ async fn uploads_continue_during_and_after_a_move_between_disks() {
 
 #[tokio::test]
 async fn a_storage_quota_counts_only_local_bytes() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start(&folder);
     let log = &tiered.log;
     let await_usage = |percent: Range<i64>| {
@@ -89,7 +89,7 @@ async fn a_storage_quota_counts_only_local_bytes() {
 
 #[tokio::test]
 async fn a_link_copies_from_store_to_store_and_the_copy_outlives_its_source() {
-    let folders = [Folder::create(), Folder::create()];
+    let folders = [TempStore::create(), TempStore::create()];
     let mut source = Tiered::with_history(&folders[0]);
     let here = Tiered::start(&folders[1]);
     let log = &here.log;
@@ -111,7 +111,7 @@ async fn a_link_copies_from_store_to_store_and_the_copy_outlives_its_source() {
 
 #[test]
 fn the_tools_take_no_empty_response_of_a_slow_store_for_the_end() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         properties
             .set("remote.fetch.max.wait.ms", "1")

@@ -15,7 +15,7 @@ mod settings;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use sapwood_tests::fixtures::tiers::{Folder, await_backup};
+use sapwood_tests::fixtures::tiers::{TempStore, await_backup};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Properties, Sapwood, free_port, wait};
 use serde_json::Value;
@@ -37,11 +37,11 @@ struct Tiered {
 }
 
 impl Tiered {
-    fn start(folder: &Folder) -> Self {
+    fn start(folder: &TempStore) -> Self {
         Self::start_with(folder, |_| {})
     }
 
-    fn start_with(folder: &Folder, change: impl FnOnce(&mut Properties)) -> Self {
+    fn start_with(folder: &TempStore, change: impl FnOnce(&mut Properties)) -> Self {
         let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
         let broker = Sapwood::start_with(|properties| {
             folder.configure(properties);
@@ -53,7 +53,7 @@ impl Tiered {
 
     /// Starts a second cluster in a store that has backups. It is created without the store, since
     /// it would refuse that.
-    fn beside(folder: &Folder) -> Self {
+    fn beside(folder: &TempStore) -> Self {
         let mut tiered =
             Self::start_with(folder, |properties| _ = properties.remove("remote.store.url"));
         let restarted = tiered.broker.restart_with(|properties| folder.configure(properties));
@@ -62,14 +62,14 @@ impl Tiered {
     }
 
     /// Starts a broker whose topic has all its records only in the store.
-    fn with_history(folder: &Folder) -> Self {
+    fn with_history(folder: &TempStore) -> Self {
         let tiered = Self::start(folder);
         tiered.log.create_with_history("-p 1");
         tiered
     }
 
     /// Like [`Self::with_history`], followed by a tail that is only on the disk.
-    fn with_local_retention(folder: &Folder) -> Self {
+    fn with_local_retention(folder: &TempStore) -> Self {
         let tiered = Self::with_history(folder);
         tiered.log.write(HISTORY..END);
         tiered
@@ -117,7 +117,7 @@ impl Tiered {
 
 /// Waits until the store has exactly these remote segments.
 #[track_caller]
-fn await_remote_segments(folder: &Folder, wanted: &[RemoteSegment]) {
+fn await_remote_segments(folder: &TempStore, wanted: &[RemoteSegment]) {
     let collected = wait::until("the garbage collection", LIMIT, || {
         (folder.remote_segments() == wanted).then_some(())
     });

@@ -7,7 +7,8 @@ use client::producer::Record;
 use client::share::{AcknowledgeType, ShareConsumer, ShareOptions};
 use protocol::ErrorCode;
 use sapwood_tests::fixtures::tiers::{
-    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, Folder, LATEST, LATEST_TIERED, MAX_TIMESTAMP,
+    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST, LATEST_TIERED, MAX_TIMESTAMP,
+    TempStore,
 };
 use sapwood_tests::process::wait;
 
@@ -16,7 +17,7 @@ use super::{END, HISTORY, LIMIT, Tiered};
 
 #[tokio::test]
 async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_crash() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::start(&folder);
     let incremental_segment = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
     tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {incremental_segment}"));
@@ -37,7 +38,7 @@ async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_c
 
 #[test]
 fn list_offsets_knows_both_tiers() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_history(&folder);
     assert_eq!(tiered.log.offset(MAX_TIMESTAMP), HISTORY - 1, "only the store has records");
     tiered.log.write(HISTORY..END);
@@ -71,7 +72,7 @@ async fn read_committed_skips_aborted_transactions_that_span_remote_segments_and
     const MARKERS_END: i64 = 1_029;
     const OPEN: i64 = 3_077;
     const LAST_MARKER: i64 = 4_102;
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::start(&folder);
     let log = &tiered.log;
     let client = tiered.log.client();
@@ -114,7 +115,7 @@ async fn read_committed_skips_aborted_transactions_that_span_remote_segments_and
 
 #[tokio::test]
 async fn a_share_group_gets_each_record_of_the_history_once() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     tiered.log.run("group config set workers share.auto.offset.reset=earliest");
     let cluster = tiered.log.client().cluster();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::SocketAddr;
 
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, wait};
 use serde_json::Value;
 
@@ -48,7 +48,7 @@ fn await_lag(log: &Log) -> Value {
 
 #[test]
 fn describe_and_usage_show_what_the_store_has() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     let log = &tiered.log;
     let stored: u64 =
@@ -69,7 +69,7 @@ fn describe_and_usage_show_what_the_store_has() {
 
 #[test]
 fn the_console_shows_the_store() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     await_lag(&tiered.log);
     let stored: u64 =
@@ -106,7 +106,7 @@ fn a_cluster_without_a_store_shows_nothing_of_it() {
 
 #[test]
 fn doctor_tests_the_store_and_names_what_is_wrong() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_history(&folder);
     let log = &tiered.log;
     await_finding(log, STORE, "ok", "can write, list, read and delete");
@@ -122,7 +122,7 @@ fn doctor_tests_the_store_and_names_what_is_wrong() {
 
 #[test]
 fn doctor_only_lists_a_store_that_is_read_only() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_history(&folder);
     tiered.broker.kill();
     let restarted = tiered.broker.restart_with(|properties| {
@@ -136,7 +136,7 @@ fn doctor_only_lists_a_store_that_is_read_only() {
 
 #[test]
 fn a_group_in_the_history_is_behind_by_the_age_of_its_next_record() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     tiered.log.run("group seek readers -t logs --to start --execute");
     let age = || json(&tiered.log, "group lag")[0]["oldest_unread_ms"].as_i64();

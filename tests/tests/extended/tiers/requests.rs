@@ -1,7 +1,7 @@
 //! Each request to a store has a price, so their number for a known load must not grow.
 
 use client::producer::Record;
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::wait;
 use sapwood_tests::test_client::partitions_of;
 
@@ -28,7 +28,7 @@ fn assert_at_most(limits: [u64; 4], now: [u64; 4], counted: &mut [u64; 4]) {
 
 #[tokio::test]
 async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_nothing() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties
             .set("remote.backup.interval.ms", "3600000")
@@ -71,7 +71,7 @@ async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_not
 async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluster_only_lists() {
     const PARTITIONS: i32 = 100;
     const INTERVAL_MS: u64 = 200;
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start_with(&folder, |properties| {
         properties
             .set("remote.backup.interval.ms", &INTERVAL_MS.to_string())

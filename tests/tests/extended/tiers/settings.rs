@@ -5,7 +5,7 @@ use std::fs;
 use client::admin::{FeatureChange, UpgradeType};
 use engine::metadata::REMOTE_VERSION;
 use sapwood_tests::fixtures::tiers::{
-    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, Folder, LATEST_TIERED,
+    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST_TIERED, TempStore,
 };
 use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 
@@ -23,7 +23,7 @@ fn assert_refused(log: &Log, words: &str, text: &str) {
 
 #[tokio::test]
 async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::start(&folder);
     let log = &tiered.log;
     log.create("-p 1 -c segment.bytes=1048576 -c local.retention.ms=1h");
@@ -43,7 +43,7 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
 
 #[tokio::test]
 async fn disabling_tiering_gives_up_the_history_only_with_delete_on_disable() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     let log = &tiered.log;
     let disable = "topic alter logs -c remote.storage.enable=false";
@@ -76,7 +76,7 @@ async fn is_feature_enabled(log: &Log) -> bool {
 
 #[tokio::test]
 async fn only_a_url_enables_the_feature() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let broker = Sapwood::start_with(|properties| {
         folder.configure(properties);
         properties.remove("remote.store.url");

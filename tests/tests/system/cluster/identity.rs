@@ -14,7 +14,7 @@ const COULD_NOT_START: i32 = 1;
 
 /// Starts a broker that must refuse to serve, and returns the end of its output.
 pub(super) fn refuses(broker: &mut Sapwood) -> String {
-    broker.restart_alone().expect("sapwood starts");
+    broker.restart_without_waiting().expect("sapwood starts");
     let status = broker.child().wait(LIMIT).expect("sapwood exits by itself");
     let output = broker.child().output_tail();
     assert_eq!(status.code(), Some(COULD_NOT_START), "the broker must not start: {output}");

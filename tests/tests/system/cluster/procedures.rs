@@ -183,7 +183,7 @@ fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
         });
     };
     renumber(second, "1");
-    second.restart_alone().expect("sapwood starts");
+    second.restart_without_waiting().expect("sapwood starts");
     let is_refused =
         || second.child().output_tail().contains("node.id 1 is already in use").then_some(());
     wait::until("the broker to be refused", LIMIT, is_refused).expect("in time");

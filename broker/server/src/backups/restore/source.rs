@@ -286,7 +286,7 @@ impl Source {
                     "the offsets {start} to {last} of {topic}-{index} are missing or damaged in {prefix}"
                 ));
             }
-            if log.remote.may_have_history() {
+            if log.remote.may_have_remote_only_records() {
                 self.remedies.push(remedy(&topic, index, first.clone()));
             }
         }

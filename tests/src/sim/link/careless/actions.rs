@@ -112,19 +112,20 @@ impl Run {
         let record = Record::new(partition(topic).topic, "value").key(number.to_string());
         let written = Box::pin(producer.write(record)).await.map(|it| it.offset);
         self.log_event(format!("record {number} in {topic}: {written:?}"));
-        (number, written.ok().map(|offset| Entry { topic, home: side, offset }))
+        (number, written.ok().map(|offset| Entry { topic, holder: side, offset }))
     }
 
-    /// Writes a record with a new producer, or with the quiet one.
+    /// Writes a record with a new producer, or with the long-lived one.
     pub(super) async fn write(&mut self, side: Side, topic: &'static str, is_new: bool) {
         let creates = topic != COMPACTED && self.rng.random_bool(0.5);
         let site = self.site(side);
-        let quiet = site.quiet.take_if(|_| !is_new);
-        let producer = quiet.unwrap_or_else(|| site.producer(None, creates && is_new));
+        let long_lived_producer = site.long_lived_producer.take_if(|_| !is_new);
+        let producer =
+            long_lived_producer.unwrap_or_else(|| site.producer(None, creates && is_new));
         if let (number, Some(entry)) = self.send(&producer, side, topic).await {
             self.model.records.insert(number, entry);
             if !is_new {
-                self.site(side).quiet = Some(producer);
+                self.site(side).long_lived_producer = Some(producer);
             }
         }
     }
@@ -132,21 +133,25 @@ impl Run {
     /// Commits the end of a topic.
     async fn commit(&mut self, side: Side, topic: &'static str) {
         let admin = self.site(side).admin();
-        let of = partition(topic);
-        let Some(end) = admin.offset_bounds([&of]).await.ok().and_then(|all| all.get(&of)?.end)
+        let topic_partition = partition(topic);
+        let Some(end) = admin
+            .offset_bounds([&topic_partition])
+            .await
+            .ok()
+            .and_then(|all| all.get(&topic_partition)?.end)
         else {
             return;
         };
         let is_guaranteed = topic == LOCAL || side == self.coordinator();
-        let home = if topic == LOCAL { side } else { self.coordinator() };
-        let offsets = Committed::from([(of, CommittedOffset::at(end))]);
+        let holder = if topic == LOCAL { side } else { self.coordinator() };
+        let offsets = Committed::from([(topic_partition, CommittedOffset::at(end))]);
         let outcome = admin.commit_offsets(group_of(topic), &offsets).await;
         self.log_event(format!("commit of {end}: {outcome:?}"));
         match outcome {
-            Ok(()) if is_guaranteed => drop(self.model.offsets.insert(topic, (home, end))),
+            Ok(()) if is_guaranteed => drop(self.model.offsets.insert(topic, (holder, end))),
             // A consumer that has stayed at the source has read further. Either offset is right
             // then.
-            Ok(()) if home == Side::Here => drop(self.model.offsets.remove(topic)),
+            Ok(()) if holder == Side::Here => drop(self.model.offsets.remove(topic)),
             Ok(()) | Err(_) => {}
         }
     }
@@ -165,11 +170,11 @@ impl Run {
     /// Runs a transaction of one of the two latest instances. One that fails ends its instance.
     async fn transact(&mut self, topic: &'static str) {
         let count = self.model.instances.len();
-        let Some(place) = count.checked_sub(self.rng.random_range(1..=2)) else { return };
-        if topic == LOCAL || self.model.instances[place].side != self.coordinator() {
+        let Some(index) = count.checked_sub(self.rng.random_range(1..=2)) else { return };
+        if topic == LOCAL || self.model.instances[index].side != self.coordinator() {
             return;
         }
-        let instance = self.model.instances.remove(place);
+        let instance = self.model.instances.remove(index);
         let Ok(()) = instance.producer.begin_transaction() else { return };
         let (number, Some(entry)) = self.send(&instance.producer, instance.side, topic).await
         else {
@@ -183,7 +188,7 @@ impl Run {
         }
         self.count("transaction");
         self.model.records.insert(number, entry);
-        self.model.instances.insert(place, instance);
+        self.model.instances.insert(index, instance);
     }
 
     pub(super) async fn create_topic(&mut self, side: Side, topic: &'static str) {
@@ -301,10 +306,10 @@ impl Run {
         let backed_up = self.model.backed_up;
         self.model
             .records
-            .retain(|number, entry| entry.home != Side::Source || *number <= backed_up);
-        self.model.offsets.retain(|_, (home, _): &mut (Side, Offset)| *home != Side::Source);
+            .retain(|number, entry| entry.holder != Side::Source || *number <= backed_up);
+        self.model.offsets.retain(|_, (holder, _): &mut (Side, Offset)| *holder != Side::Source);
         self.model.instances.clear();
         self.model.revoked_at = Some(Instant::now());
-        self.here.quiet = None;
+        self.here.long_lived_producer = None;
     }
 }

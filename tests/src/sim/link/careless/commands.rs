@@ -8,7 +8,7 @@ use super::{LINK, LOCAL, Run, Side, TOPICS};
 use crate::sim::world::PORT;
 
 impl Run {
-    /// Runs the command that the guide has next.
+    /// Runs the next command of the migration guide.
     pub(super) async fn next_command(&mut self) {
         let action = match self.state() {
             None => return self.define().await,
@@ -84,7 +84,8 @@ impl Run {
         Box::pin(self.verify_settings()).await;
     }
 
-    /// Lets new producers write to the former copies, and begins the next link of the chain.
+    /// Lets new producers write to the former copies, and makes this cluster the source of the next
+    /// link.
     async fn after_finish(&mut self) {
         for topic in TOPICS {
             Box::pin(self.write(Side::Here, topic, true)).await;

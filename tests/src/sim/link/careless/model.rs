@@ -17,7 +17,7 @@ use crate::sim::workload::read;
 pub(super) struct Entry {
     pub(super) topic: &'static str,
     /// The cluster that must have it.
-    pub(super) home: Side,
+    pub(super) holder: Side,
     pub(super) offset: Option<Offset>,
 }
 
@@ -57,17 +57,17 @@ pub(super) fn group_of(topic: &str) -> &'static str {
 impl Model {
     /// Gives up the guarantees for a topic in one cluster.
     pub(super) fn forget(&mut self, side: Side, topic: &str) {
-        self.records.retain(|_, entry| (entry.home, entry.topic) != (side, topic));
-        self.offsets.retain(|name, (home, _)| (*home, *name) != (side, topic));
+        self.records.retain(|_, entry| (entry.holder, entry.topic) != (side, topic));
+        self.offsets.retain(|name, (holder, _)| (*holder, *name) != (side, topic));
     }
 
     /// Moves all guarantees of the source to this cluster.
     pub(super) fn move_here(&mut self) {
         for entry in self.records.values_mut().filter(|entry| entry.topic != LOCAL) {
-            entry.home = Side::Here;
+            entry.holder = Side::Here;
         }
-        for (_, (home, _)) in self.offsets.iter_mut().filter(|(topic, _)| **topic != LOCAL) {
-            *home = Side::Here;
+        for (_, (holder, _)) in self.offsets.iter_mut().filter(|(topic, _)| **topic != LOCAL) {
+            *holder = Side::Here;
         }
     }
 
@@ -81,8 +81,8 @@ impl Model {
                 let is_kept =
                     |entry: &Entry| from.zip(entry.offset).is_some_and(|(from, at)| at < from);
                 self.records
-                    .retain(|_, it| (it.home, it.topic) != (Side::Source, topic) || is_kept(it));
-                self.offsets.retain(|name, (home, _)| (*home, *name) != (Side::Source, topic));
+                    .retain(|_, it| (it.holder, it.topic) != (Side::Source, topic) || is_kept(it));
+                self.offsets.retain(|name, (holder, _)| (*holder, *name) != (Side::Source, topic));
             }
         }
     }
@@ -90,13 +90,13 @@ impl Model {
     /// Gives up the guarantees of a cluster that is retired. If that is the source, the other cluster
     /// takes its place.
     pub(super) fn retire(&mut self, side: Side) {
-        self.records.retain(|_, entry| entry.home != side);
-        self.offsets.retain(|_, (home, _)| *home != side);
+        self.records.retain(|_, entry| entry.holder != side);
+        self.offsets.retain(|_, (holder, _)| *holder != side);
         for entry in self.records.values_mut() {
-            entry.home = Side::Source;
+            entry.holder = Side::Source;
         }
-        for (home, _) in self.offsets.values_mut() {
-            *home = Side::Source;
+        for (holder, _) in self.offsets.values_mut() {
+            *holder = Side::Source;
         }
         self.instances.clear();
         self.granted_here.clear();
@@ -114,7 +114,7 @@ impl Run {
         for topic in TOPICS.into_iter().chain([LOCAL]) {
             let records = self.model.records.iter();
             let guaranteed: Vec<_> =
-                records.filter(|(_, it)| (it.home, it.topic) == (side, topic)).collect();
+                records.filter(|(_, it)| (it.holder, it.topic) == (side, topic)).collect();
             if let Some((_, offset)) = self.model.offsets.get(topic).filter(|it| it.0 == side) {
                 let offsets = admin.committed_offsets(group_of(topic)).await;
                 let found = offsets
@@ -159,13 +159,13 @@ impl Run {
         }
     }
 
-    /// Checks that the user cannot read a linked topic here that the source denies her.
+    /// Checks that the user cannot read a linked topic here if the source denies the access.
     pub(super) async fn verify_access(&mut self, topics: impl Iterator<Item = &'static str>) {
         for topic in topics {
             if self.is_linked(topic)
                 && self.source.is_secured
-                && self.source.lets_read(topic).await == Some(false)
-                && self.here.lets_read(topic).await == Some(true)
+                && self.source.allows_read(topic).await == Some(false)
+                && self.here.allows_read(topic).await == Some(true)
             {
                 self.here.world.record_violation(format!(
                     "a user reads {topic} through the link without permission"

@@ -28,7 +28,7 @@ pub(super) struct Site {
     /// True if it has an authorizer.
     pub(super) is_secured: bool,
     /// The producer that stays connected, however rarely it writes.
-    pub(super) quiet: Option<Producer>,
+    pub(super) long_lived_producer: Option<Producer>,
     backup: Option<DirCopy>,
     clients: u32,
 }
@@ -52,12 +52,12 @@ pub(super) fn grant(topic: &str) -> Acl {
 }
 
 impl Site {
-    /// Starts a cluster on the network of `beside`.
-    pub(super) async fn start(beside: &World, name: &'static str, is_secured: bool) -> Self {
-        let network = beside.network.clone();
-        let history = beside.history.clone();
+    /// Starts a cluster on the network of `neighbor`.
+    pub(super) async fn start(neighbor: &World, name: &'static str, is_secured: bool) -> Self {
+        let network = neighbor.network.clone();
+        let history = neighbor.history.clone();
         let world =
-            World { name, network, history, ..World::new(beside.seed_of(9_000), Shape::alone()) };
+            World { name, network, history, ..World::new(neighbor.seed_of(9_000), Shape::alone()) };
         let mut settings = vec!["log.cleaner.backoff.ms=2000".to_owned()];
         if is_secured {
             settings.push(
@@ -68,7 +68,7 @@ impl Site {
         }
         let mut process = Process::new(world.clone(), NodeId(1), Role::Both, settings);
         process.start().await;
-        Self { world, process, is_secured, quiet: None, backup: None, clients: 0 }
+        Self { world, process, is_secured, long_lived_producer: None, backup: None, clients: 0 }
     }
 
     /// Makes sure that the cluster has an ACL, as every cluster with an authorizer has in practice.
@@ -108,11 +108,11 @@ impl Site {
     }
 
     /// Returns whether [`USER`] may read a topic, or `None` if the topic is not available.
-    pub(super) async fn lets_read(&mut self, topic: &'static str) -> Option<bool> {
+    pub(super) async fn allows_read(&mut self, topic: &'static str) -> Option<bool> {
         let mut options = self.world.options(self.world.shape.brokers(), 0, Duration::from_secs(1));
         let user = Impersonation { principal: USER.into(), address: [10, 0, 0, 1].into() };
         options.connection.impersonation = self.is_secured.then_some(user);
-        // She has no permission but READ, which implies DESCRIBE.
+        // The user has no permission but READ, which implies DESCRIBE.
         match Box::pin(Cluster::lazily(options).require(&[partition(topic).topic])).await {
             Ok(_) => Some(true),
             Err(error) => {
@@ -147,13 +147,13 @@ impl Site {
             None => self.backup = self.process.disk.copy(&dir),
         }
         // The restored cluster would assign the id of this producer again.
-        self.quiet = None;
+        self.long_lived_producer = None;
         self.restart().await;
         backup.is_some()
     }
 
     pub(super) async fn retire(&mut self) {
-        self.quiet = None;
+        self.long_lived_producer = None;
         self.process.stop().await;
         self.process.reap().await;
     }

@@ -61,7 +61,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Returns the keys of the remote segments that count.
+    /// Returns the keys of the committed remote segments.
     pub(super) fn remote_segment_keys(
         &self,
         partition: Key,
@@ -95,9 +95,12 @@ impl Archive {
         let mut contents = Contents::default();
         for log in &backup.logs {
             let topic = image.topics().by_id(log.partition.0).context("a log has no topic")?;
-            let of = TopicPartition { topic: topic.name.clone(), partition: log.partition.1 };
-            let read = self.read_log(backup, log).with_context(|| format!("{of} is {log:?}"))?;
-            contents.logs.insert(of, read);
+            let topic_partition =
+                TopicPartition { topic: topic.name.clone(), partition: log.partition.1 };
+            let read = self
+                .read_log(backup, log)
+                .with_context(|| format!("{topic_partition} is {log:?}"))?;
+            contents.logs.insert(topic_partition, read);
         }
         let coordinators = backup.coordinators.iter();
         let of_groups = coordinators.filter(|it| it.topic.as_str() == TopicName::CONSUMER_OFFSETS);
@@ -106,8 +109,8 @@ impl Archive {
             if let Some(GroupRecord::Offset { group, topic, partition, value: Some(value) }) =
                 decoded
             {
-                let place = (String::from(&*group), TopicPartition { topic, partition });
-                contents.offsets.insert(place, value.offset);
+                let group_partition = (String::from(&*group), TopicPartition { topic, partition });
+                contents.offsets.insert(group_partition, value.offset);
             }
         }
         Ok(contents)

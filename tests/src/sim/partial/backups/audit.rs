@@ -56,16 +56,13 @@ impl Audit {
         }
         let last_generation = world.metadata.image().remote().last_number();
         self.kept.retain_mut(|it| {
-            let is_there = world.bucket.has(&it.name.key());
-            if is_there {
+            let exists = world.bucket.has(&it.name.key());
+            if exists {
                 self.newest = self.newest.max(Some(it.began));
             }
-            let is_kept = if it.is_protected {
-                is_there
-            } else {
-                it.name.backup_generation == last_generation
-            };
-            it.is_protected = is_there;
+            let is_kept =
+                if it.is_protected { exists } else { it.name.backup_generation == last_generation };
+            it.is_protected = exists;
             is_kept
         });
         // A deleted object does not return, so this need not run at each step.
@@ -111,7 +108,7 @@ impl Audit {
 /// Checks that the store has these objects. If a PUT is repeated after a compaction, either of its
 /// two remote segments will do.
 pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
-    let place = |key: &str| {
+    let identity = |key: &str| {
         RemoteSegmentName::parse(key).map(|it| {
             (
                 it.partition,
@@ -122,8 +119,8 @@ pub(super) fn check_presence(world: &World, keys: &[String]) -> Result<()> {
         })
     };
     let has_duplicate = |lost: &str| {
-        place(lost).is_some()
-            && keys.iter().any(|it| place(it) == place(lost) && world.bucket.has(it))
+        identity(lost).is_some()
+            && keys.iter().any(|it| identity(it) == identity(lost) && world.bucket.has(it))
     };
     let lost =
         Vec::from_iter(keys.iter().filter(|key| !world.bucket.has(key) && !has_duplicate(key)));

@@ -226,8 +226,8 @@ impl Client {
         producer(self.world.cluster(self.id), transactional_id)
     }
 
-    async fn pause(&mut self, most_ms: u64) {
-        sleep(Duration::from_millis(self.rng.random_range(1..most_ms))).await;
+    async fn pause(&mut self, max_ms: u64) {
+        sleep(Duration::from_millis(self.rng.random_range(1..max_ms))).await;
     }
 }
 

@@ -40,9 +40,9 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
 /// Begins a fault of the store, which ends by itself.
 pub(super) fn fail_store(scenario: &mut Scenario<'_>) {
     let (name, fault) = STORE_FAULTS[scenario.harness.rng.random_range(0..STORE_FAULTS.len())];
-    let lasts = Duration::from_millis(scenario.harness.rng.random_range(500..5_000));
+    let duration = Duration::from_millis(scenario.harness.rng.random_range(500..5_000));
     scenario.count(name);
-    scenario.harness.world.bucket.fail(fault, lasts);
+    scenario.harness.world.bucket.fail(fault, duration);
 }
 
 async fn restart(scenario: &mut Scenario<'_>) -> Result<()> {
@@ -71,8 +71,8 @@ async fn isolate(scenario: &mut Scenario<'_>) -> Result<()> {
 async fn stall_connections(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("stalled connections");
     for _ in 0..10 {
-        let lasts = Duration::from_millis(scenario.harness.rng.random_range(50..900));
-        scenario.harness.world.network.stall(0.1, lasts);
+        let duration = Duration::from_millis(scenario.harness.rng.random_range(50..900));
+        scenario.harness.world.network.stall(0.1, duration);
         scenario.watch_up_to(600).await?;
     }
     Ok(())
@@ -83,10 +83,10 @@ async fn stall_connections(scenario: &mut Scenario<'_>) -> Result<()> {
 async fn delay_steps(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("slow steps");
     let late = follower(scenario);
-    let rests = scenario.harness.rng.random_ratio(1, 3);
+    let pauses_commits = scenario.harness.rng.random_ratio(1, 3);
     let delay = Duration::from_millis(scenario.harness.rng.random_range(50..600));
     // A commit would make most of these backups inconsistent.
-    scenario.pause_commits(rests);
+    scenario.pause_commits(pauses_commits);
     inject_packet_fault(scenario, (BACKUP_COORDINATOR, late), PacketFault::Delay(delay));
     scenario.watch(PROMPTLY + 4 * delay, |_| false).await.map(drop)
 }
@@ -105,16 +105,16 @@ async fn delay_markers(scenario: &mut Scenario<'_>) -> Result<()> {
 async fn depose(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("deposed leader");
     let rng = &mut scenario.harness.rng;
-    let of = match rng.random_range(0..6) {
+    let topic_partition = match rng.random_range(0..6) {
         0 => partition(TopicName::TRANSACTION_STATE, rng.random_range(0..COORDINATORS)),
         1 => partition(TopicName::CONSUMER_OFFSETS, rng.random_range(0..COORDINATORS)),
         2 => partition(ORDERS, rng.random_range(0..PARTITIONS)),
         _ => partition(EVENTS, 0),
     };
     let deposed = follower(scenario);
-    elect(scenario, &of, deposed).await;
+    elect(scenario, &topic_partition, deposed).await;
     // Transactions would wait for the deposed leader, and make the backup inconsistent.
-    scenario.pause_commits(of.topic.as_str() == EVENTS);
+    scenario.pause_commits(topic_partition.topic.as_str() == EVENTS);
     // A broker that has missed a backup generation takes part in no backup.
     let backup_generation =
         |scenario: &Scenario<'_>| scenario.harness.world.metadata.image().remote().last_number();
@@ -123,20 +123,20 @@ async fn depose(scenario: &mut Scenario<'_>) -> Result<()> {
     cut_off_controllers(scenario, deposed);
     // The successor can acknowledge records only after the deposed leader has left the ISR.
     let others = vec![BACKUP_COORDINATOR, other_follower(deposed)];
-    let replicas = scenario.harness.partition(&of).replicas.to_vec();
+    let replicas = scenario.harness.partition(&topic_partition).replicas.to_vec();
     scenario.harness.avoided = Some(deposed);
-    reassign(scenario, &of, others).await;
+    reassign(scenario, &topic_partition, others).await;
     scenario.harness.avoided = None;
     // The other clients still wait for the deposed leader.
     let writer = scenario.sites[0].spawn_client(|client| client.write(EVENTS, 100));
     scenario.watch(PROMPTLY / 2, |_| false).await?;
     writer.abort();
     scenario.harness.world.network.heal_all();
-    reassign(scenario, &of, replicas).await;
+    reassign(scenario, &topic_partition, replicas).await;
     Ok(())
 }
 
-/// Keeps all news of the other controllers from a follower.
+/// Drops the packets from the other nodes to a follower's controller port.
 pub(super) fn cut_off_controllers(scenario: &Scenario<'_>, node: NodeId) {
     let world = &scenario.harness.world;
     for other in [BACKUP_COORDINATOR, other_follower(node)] {
@@ -146,17 +146,26 @@ pub(super) fn cut_off_controllers(scenario: &Scenario<'_>, node: NodeId) {
 }
 
 /// Tries to make a replica the leader.
-pub(super) async fn elect(scenario: &Scenario<'_>, of: &TopicPartition, leader: NodeId) {
-    let mut replicas = scenario.harness.partition(of).replicas.to_vec();
+pub(super) async fn elect(
+    scenario: &Scenario<'_>,
+    topic_partition: &TopicPartition,
+    leader: NodeId,
+) {
+    let mut replicas = scenario.harness.partition(topic_partition).replicas.to_vec();
     replicas.sort_by_key(|id| *id != leader);
-    reassign(scenario, of, replicas).await;
+    reassign(scenario, topic_partition, replicas).await;
     let admin = scenario.harness.admin();
-    attempt(admin.elect_leaders(Election::Preferred, Some(std::slice::from_ref(of)))).await;
+    attempt(admin.elect_leaders(Election::Preferred, Some(std::slice::from_ref(topic_partition))))
+        .await;
 }
 
-pub(super) async fn reassign(scenario: &Scenario<'_>, of: &TopicPartition, replicas: Vec<NodeId>) {
+pub(super) async fn reassign(
+    scenario: &Scenario<'_>,
+    topic_partition: &TopicPartition,
+    replicas: Vec<NodeId>,
+) {
     let admin = scenario.harness.admin();
-    let targets = [(of.clone(), Some(replicas))];
+    let targets = [(topic_partition.clone(), Some(replicas))];
     attempt(admin.reassign_each(&targets, ReplicationFactor::MayChange)).await;
 }
 

@@ -32,15 +32,15 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
     let active = attempt(scenario.harness.admin().active_controller()).await.flatten();
     let leader = if active == Some(NodeId(2)) { NodeId(3) } else { NodeId(2) };
     let replicas = [leader, BACKUP_COORDINATOR, other_follower(leader)];
-    let of = scenario.harness.create(NewTopic::new(MOVING_TOPIC), &replicas).await?;
+    let topic_partition = scenario.harness.create(NewTopic::new(MOVING_TOPIC), &replicas).await?;
     // A commit that waits for a disturbed broker would make the backup inconsistent.
     scenario.pause_commits(true);
     scenario.watch(Duration::from_secs(1), |_| false).await?;
     Box::pin(stop_backup_coordinator(scenario)).await?;
     if scenario.harness.rng.random() {
-        Box::pin(elect_lagging_replica(scenario, &of, leader)).await?;
+        Box::pin(elect_lagging_replica(scenario, &topic_partition, leader)).await?;
     } else {
-        Box::pin(depose_unnoticed(scenario, &of, leader)).await?;
+        Box::pin(depose_unnoticed(scenario, &topic_partition, leader)).await?;
     }
     scenario.harness.world.network.heal_all();
     scenario.pause_commits(false);
@@ -62,13 +62,13 @@ async fn stop_backup_coordinator(scenario: &mut Scenario<'_>) -> Result<()> {
 /// watermark from advancing.
 async fn elect_lagging_replica(
     scenario: &mut Scenario<'_>,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     leader: NodeId,
 ) -> Result<()> {
     let world = scenario.harness.world.clone();
     let delay = PacketFault::Delay(Duration::from_millis(100));
     let flows = inject_packet_fault(scenario, (leader, BACKUP_COORDINATOR), delay);
-    let is_written = write(scenario, of).await?;
+    let is_written = write(scenario, topic_partition).await?;
     // The response with the new high watermark is still under way.
     world.network.add_fault(&flows, PacketFault::Silence);
     inject_packet_fault(
@@ -76,7 +76,7 @@ async fn elect_lagging_replica(
         (other_follower(leader), BACKUP_COORDINATOR),
         PacketFault::Firewall,
     );
-    elect(scenario, of, BACKUP_COORDINATOR).await;
+    elect(scenario, topic_partition, BACKUP_COORDINATOR).await;
     // The backup coordinator needs a moment to take the lead.
     scenario.watch(Duration::from_millis(200), |_| false).await?;
     world.network.heal(&flows, PacketFault::Silence);
@@ -85,29 +85,33 @@ async fn elect_lagging_replica(
     let now = Some(Instant::now());
     let has_backup =
         scenario.watch(PROMPTLY, |scenario| scenario.sites[0].audit.newest > now).await?;
-    if is_written && has_backup && scenario.harness.partition(of).leader == Some(BACKUP_COORDINATOR)
+    if is_written
+        && has_backup
+        && scenario.harness.partition(topic_partition).leader == Some(BACKUP_COORDINATOR)
     {
         scenario.count("lagging high watermark");
     }
     Ok(())
 }
 
-/// Replaces a leader that has the last backup generation, but hears nothing more until it has recorded its next snapshot.
+/// Replaces a leader that has the last backup generation, but receives no more metadata until it
+/// has recorded its next snapshot.
 async fn depose_unnoticed(
     scenario: &mut Scenario<'_>,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     leader: NodeId,
 ) -> Result<()> {
     cut_off_controllers(scenario, leader);
     scenario.harness.avoided = Some(leader);
-    reassign(scenario, of, vec![BACKUP_COORDINATOR, other_follower(leader)]).await;
-    let is_written = write(scenario, of).await?;
+    reassign(scenario, topic_partition, vec![BACKUP_COORDINATOR, other_follower(leader)]).await;
+    let is_written = write(scenario, topic_partition).await?;
     scenario.harness.avoided = None;
     let backup_generation =
         |scenario: &Scenario<'_>| scenario.harness.world.metadata.image().remote().last_number();
     let last = backup_generation(scenario);
     scenario.harness.world.bucket.heal();
-    // A backup generation follows its snapshot. The report waits for that round, so the network must heal then.
+    // A backup generation follows its snapshot. The report waits for that backup generation, so the
+    // network must heal then.
     let has_snapshot =
         scenario.watch(PROMPTLY, |scenario| backup_generation(scenario) > last).await?;
     if is_written && has_snapshot {
@@ -117,13 +121,15 @@ async fn depose_unnoticed(
 }
 
 /// Tries to write a record, and records it in the model. Returns whether it is acknowledged.
-async fn write(scenario: &Scenario<'_>, of: &TopicPartition) -> Result<bool> {
+async fn write(scenario: &Scenario<'_>, topic_partition: &TopicPartition) -> Result<bool> {
     // A producer id might have to come from the deposed leader.
     let options = ProducerOptions { idempotent: false, ..ProducerOptions::default() };
     let producer = scenario.harness.producer(options)?;
     let model = &scenario.sites[0].model;
     let record_id = model.lock().next_record_id();
-    let Some(ack) = send(&producer, of.clone(), record_id).await else { return Ok(false) };
+    let Some(ack) = send(&producer, topic_partition.clone(), record_id).await else {
+        return Ok(false);
+    };
     model.lock().acks.push((Instant::now(), ack));
     Ok(true)
 }

@@ -28,7 +28,8 @@ use tokio::time::{Instant, sleep};
 use self::audit::Audit;
 use self::clients::Client;
 use self::model::{
-    BRIEF, EVENTS, INVOICES, Model, ORDERS, PARTITIONS, SCRATCH, SharedModel, TABLE, TOPICS,
+    EVENTS, INVOICES, Model, ORDERS, PARTITIONS, SCRATCH, SHORT_RETENTION, SharedModel, TABLE,
+    TOPICS,
 };
 use super::harness::Harness;
 use crate::sim::nemesis::FaultCounts;
@@ -104,12 +105,12 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
     let interval = if case == Case::QuiescentLoss { QUIESCENT_INTERVAL } else { INTERVAL };
     let mut settings = Vec::from_iter(SETTINGS.iter().map(ToString::to_string));
     settings.push(format!("remote.backup.interval.ms={}", interval.as_millis()));
-    let mut own = Vec::from_iter(settings.iter().map(String::as_str));
+    let mut original_settings = Vec::from_iter(settings.iter().map(String::as_str));
     if harness.rng.random() {
         // One coordinator then commits without the backup coordinator, even while that is slow.
-        own.push("offsets.topic.replication.factor=2");
+        original_settings.push("offsets.topic.replication.factor=2");
     }
-    harness.start(case, (&[Both; 3], 1), &own).await?;
+    harness.start(case, (&[Both; 3], 1), &original_settings).await?;
     Box::pin(create_topics(harness)).await?;
 
     let site = Site::new(harness.world.clone(), Model::default());
@@ -132,13 +133,13 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
     }
     let nodes = if case == Case::CopiedDisks || scenario.harness.rng.random() { 3 } else { 1 };
     let mut second = recovery::new_machines(&scenario.harness.world, nodes, &settings);
-    let survived = Box::pin(disasters::inject(&mut scenario, &mut second, case)).await;
+    let result = Box::pin(disasters::inject(&mut scenario, &mut second, case)).await;
     for site in scenario.sites {
         site.add_counts(&mut harness.fault_counts);
     }
     harness.crash_all(Crash::Killed);
     second.end().await;
-    survived
+    result
 }
 
 async fn create_topics(harness: &mut Harness) -> Result<()> {
@@ -153,13 +154,15 @@ async fn create_topics(harness: &mut Harness) -> Result<()> {
         let settings = match name {
             EVENTS => tiered.to_vec(),
             ORDERS if harness.rng.random() => tiered.to_vec(),
-            BRIEF => vec![tiered[0], ("local.retention.ms", "200"), ("retention.ms", "2500")],
+            SHORT_RETENTION => {
+                vec![tiered[0], ("local.retention.ms", "200"), ("retention.ms", "2500")]
+            }
             TABLE => compacted.to_vec(),
             SCRATCH => vec![("remote.backup.enable", "false")],
             _ => Vec::new(),
         };
         let mut new = NewTopic::new(name);
-        if matches!(name, BRIEF | TABLE) {
+        if matches!(name, SHORT_RETENTION | TABLE) {
             new = new.config("segment.ms", "500");
         }
         new = settings.into_iter().fold(new, |new, (key, value)| new.config(key, value));
@@ -193,7 +196,7 @@ impl Site {
     }
 
     fn spawn_all_clients(&mut self) {
-        for (name, pause_ms) in [(EVENTS, 200), (BRIEF, 600), (SCRATCH, 2_000)] {
+        for (name, pause_ms) in [(EVENTS, 200), (SHORT_RETENTION, 600), (SCRATCH, 2_000)] {
             self.spawn_client(|client| client.write(name, pause_ms));
         }
         self.spawn_client(Client::update);
@@ -234,8 +237,8 @@ impl Scenario<'_> {
         *self.harness.fault_counts.entry(kind).or_default() += 1;
     }
 
-    fn pause_commits(&self, rests: bool) {
-        self.sites[0].model.lock().are_commits_paused = rests;
+    fn pause_commits(&self, is_paused: bool) {
+        self.sites[0].model.lock().are_commits_paused = is_paused;
     }
 
     /// Ends all processes of the original. The audit must see their last image first.
@@ -250,7 +253,7 @@ impl Scenario<'_> {
             let checked = audit.check(world, &model.lock());
             checked.with_context(|| format!("cluster {}", world.bucket.user()))?;
         }
-        ensure!(!self.harness.world.history.has_broken(), "the run ends early");
+        ensure!(!self.harness.world.history.has_violation(), "the run ends early");
         Ok(())
     }
 
@@ -267,9 +270,9 @@ impl Scenario<'_> {
         }
     }
 
-    /// Audits the clusters for a random time of up to `most_ms`.
-    async fn watch_up_to(&mut self, most_ms: u64) -> Result<()> {
-        let time = Duration::from_millis(self.harness.rng.random_range(0..most_ms));
+    /// Audits the clusters for a random time of up to `max_ms`.
+    async fn watch_up_to(&mut self, max_ms: u64) -> Result<()> {
+        let time = Duration::from_millis(self.harness.rng.random_range(0..max_ms));
         self.watch(time, |_| false).await.map(drop)
     }
 
@@ -283,7 +286,8 @@ impl Scenario<'_> {
         bail!("timed out waiting until {what}; the writes and the backups are {states:?}")
     }
 
-    /// Waits until each cluster has taken records in all topics, and then a consistent backup.
+    /// Waits until each cluster has accepted records in all topics, and has then taken a consistent
+    /// backup.
     async fn await_backups(&mut self) -> Result<()> {
         let before = Vec::from_iter(self.sites.iter().map(Site::writes));
         let have_written = |scenario: &Self| {

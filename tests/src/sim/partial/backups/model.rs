@@ -24,10 +24,11 @@ pub(super) const COPIES: &str = "copies";
 /// A compacted topic.
 pub(super) const TABLE: &str = "table";
 /// A tiered topic whose remote segments expire within seconds.
-pub(super) const BRIEF: &str = "brief";
+pub(super) const SHORT_RETENTION: &str = "brief";
 /// A topic without a backup.
 pub(super) const SCRATCH: &str = "scratch";
-pub(super) const TOPICS: [&str; 7] = [ORDERS, INVOICES, EVENTS, COPIES, TABLE, BRIEF, SCRATCH];
+pub(super) const TOPICS: [&str; 7] =
+    [ORDERS, INVOICES, EVENTS, COPIES, TABLE, SHORT_RETENTION, SCRATCH];
 
 /// The number of partitions of the orders and of the invoices. The other topics have one.
 pub(super) const PARTITIONS: i32 = 3;
@@ -199,7 +200,8 @@ impl Model {
         ensure!(contents.record_ids(SCRATCH).next().is_none(), "it has a topic without a backup");
         let has_expired = |ack: &Ack| {
             let log = contents.logs.get(&ack.of);
-            ack.of.topic.as_str() == BRIEF && log.is_some_and(|log| ack.offset < log.start)
+            ack.of.topic.as_str() == SHORT_RETENTION
+                && log.is_some_and(|log| ack.offset < log.start)
         };
         for (_, ack) in self.acks.iter().take_while(|(at, _)| *at < began) {
             ensure!(contents.has(ack) || has_expired(ack), "it lacks {ack:?}");
@@ -238,15 +240,15 @@ impl Model {
         Ok(())
     }
 
-    /// Returns a number of changes, `least` or more, after which the table had the state that it
+    /// Returns a number of changes, `min_changes` or more, after which the table had the state that it
     /// has in these contents.
-    fn find_prefix(&self, contents: &Contents, least: usize) -> Result<usize> {
+    fn find_prefix(&self, contents: &Contents, min_changes: usize) -> Result<usize> {
         let log = contents.logs.get(&partition(TABLE, 0));
         let mut found = log.map(Log::to_table).unwrap_or_default();
         found.retain(|key, _| !self.indeterminate.contains(key));
         let mut table = Table::new();
         for count in 0..=self.changes.len() {
-            if count >= least && table == found {
+            if count >= min_changes && table == found {
                 return Ok(count);
             }
             let next = self.changes.get(count).map(|(_, entry)| entry);
@@ -254,6 +256,6 @@ impl Model {
                 entry.apply_to(&mut table);
             }
         }
-        bail!("the table has never had this state after its first {least} changes: {found:?}")
+        bail!("the table has never had this state after its first {min_changes} changes: {found:?}")
     }
 }

@@ -22,7 +22,8 @@ use tokio::time::{Instant, sleep};
 
 use super::clients::{attempt, consumer, producer, send};
 use super::model::{
-    BRIEF, CONVERTERS, COPIERS, Contents, Entry, Log, ORDERS, SharedModel, TABLE, partition,
+    CONVERTERS, COPIERS, Contents, Entry, Log, ORDERS, SHORT_RETENTION, SharedModel, TABLE,
+    partition,
 };
 use crate::sim::history::RecordId;
 use crate::sim::network::HostNetwork;
@@ -59,8 +60,9 @@ pub(super) async fn restore_all(harness: &mut Harness, attempts: usize) -> Resul
         let mut restores = Vec::new();
         for process in &mut harness.fleet.processes {
             let count = if number == 0 { harness.rng.random_range(0..3) } else { 0 };
-            let cuts = Vec::from_iter((0..count).map(|_| harness.rng.random_range(0..CHANGES_MAX)));
-            restores.push(restore_node(process, &request, cuts));
+            let power_cuts =
+                Vec::from_iter((0..count).map(|_| harness.rng.random_range(0..CHANGES_MAX)));
+            restores.push(restore_node(process, &request, power_cuts));
         }
         let results = join_all(restores).await;
         match results.into_iter().collect::<Result<()>>() {
@@ -95,8 +97,12 @@ async fn choose_backup(world: &World) -> Result<Source> {
 
 /// Restores a node. Its power fails after each of these numbers of changes, and once more when it
 /// is done.
-async fn restore_node(process: &mut Process, request: &Request, cuts: Vec<u64>) -> Result<()> {
-    for changes in cuts {
+async fn restore_node(
+    process: &mut Process,
+    request: &Request,
+    power_cuts: Vec<u64>,
+) -> Result<()> {
+    for changes in power_cuts {
         process.disk.cut_power_after(changes);
         drop(process.restore(request).await);
         process.die(Crash::PowerCut);
@@ -109,17 +115,29 @@ async fn restore_node(process: &mut Process, request: &Request, cuts: Vec<u64>) 
 /// Checks that the clients of a restored cluster find the contents of its backup, and nothing else.
 pub(super) async fn compare(harness: &Harness, expected: &Contents) -> Result<()> {
     let mut found = Contents::default();
-    // Retention soon takes the brief records.
-    let logs = Vec::from_iter(expected.logs.iter().filter(|(of, _)| of.topic.as_str() != BRIEF));
+    // Retention soon deletes the records of that topic.
+    let logs = Vec::from_iter(
+        expected
+            .logs
+            .iter()
+            .filter(|(topic_partition, _)| topic_partition.topic.as_str() != SHORT_RETENTION),
+    );
     let mut consumer = consumer(harness.world.cluster(0));
-    consumer.assign(logs.iter().map(|&(of, _)| of.clone()));
-    for &(of, _) in &logs {
-        consumer.seek_to(of, OffsetAt::Start);
-        found.logs.insert(of.clone(), Log::default());
+    consumer.assign(logs.iter().map(|&(topic_partition, _)| topic_partition.clone()));
+    for &(topic_partition, _) in &logs {
+        consumer.seek_to(topic_partition, OffsetAt::Start);
+        found.logs.insert(topic_partition.clone(), Log::default());
     }
     let limit = Instant::now() + TIMEOUT;
-    while let Some((of, _)) = logs.iter().find(|(of, log)| consumer.position(of) < Some(log.end)) {
-        ensure!(Instant::now() < limit, "{of} ends at {:?}", consumer.position(of));
+    while let Some((topic_partition, _)) = logs
+        .iter()
+        .find(|(topic_partition, log)| consumer.position(topic_partition) < Some(log.end))
+    {
+        ensure!(
+            Instant::now() < limit,
+            "{topic_partition} ends at {:?}",
+            consumer.position(topic_partition)
+        );
         for record in consumer.poll(Duration::from_millis(200)).await.context("a reader fails")? {
             let entry = Entry {
                 key: record.key,
@@ -128,16 +146,18 @@ pub(super) async fn compare(harness: &Harness, expected: &Contents) -> Result<()
             found.logs.entry(record.partition).or_default().records.insert(record.offset, entry);
         }
     }
-    for ((of, log), found) in logs.into_iter().zip(found.logs.values()) {
-        let is_equal = match of.topic.as_str() {
+    for ((topic_partition, log), found) in logs.into_iter().zip(found.logs.values()) {
+        let is_equal = match topic_partition.topic.as_str() {
             TABLE => log.to_table() == found.to_table(),
             _ => log.records == found.records,
         };
-        ensure!(is_equal, "{of} has {:?} in place of {log:?}", found.records);
+        ensure!(is_equal, "{topic_partition} has {:?} in place of {log:?}", found.records);
     }
     for group in COPIERS.into_iter().chain([CONVERTERS]) {
-        for (of, committed) in harness.admin().committed_offsets(group).await? {
-            found.offsets.extend(committed.map(|it| ((group.to_owned(), of), it.offset)));
+        for (topic_partition, committed) in harness.admin().committed_offsets(group).await? {
+            found
+                .offsets
+                .extend(committed.map(|it| ((group.to_owned(), topic_partition), it.offset)));
         }
     }
     let found = found.offsets;

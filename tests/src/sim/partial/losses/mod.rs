@@ -84,7 +84,7 @@ fn log_dir(harness: &Harness) -> std::path::PathBuf {
 
 /// Resizes another program's file, so that the disk of a node is just above
 /// `log.dir.usage.max.percent`.
-pub(super) fn press(harness: &Harness, id: NodeId) -> Result<()> {
+pub(super) fn apply_disk_pressure(harness: &Harness, id: NodeId) -> Result<()> {
     space::fill(harness, id, space::DiskUsage::JustAboveLimit)
 }
 

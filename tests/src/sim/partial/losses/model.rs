@@ -30,9 +30,9 @@ struct Loss {
 }
 
 /// A topic, its settings, and the losses that they allow.
-type Choice = (&'static str, &'static [(&'static str, &'static str)], fn(&Loss) -> bool);
+type TopicPolicy = (&'static str, &'static [(&'static str, &'static str)], fn(&Loss) -> bool);
 
-const CHOICES: [Choice; 7] = [
+const POLICIES: [TopicPolicy; 7] = [
     ("forever", &[("retention.ms", "-1")], |_| false),
     ("protected", &[("deletion.protection", "true")], |_| false),
     ("week", &[("retention.ms", "604800000")], |_| false),
@@ -58,7 +58,7 @@ pub(super) struct Model {
 
 impl Model {
     pub(super) async fn open(harness: &Harness) -> Result<Self> {
-        for (name, settings, _) in CHOICES {
+        for (name, settings, _) in POLICIES {
             let new = NewTopic::new(name).config("segment.ms", "3000");
             let new = settings.iter().fold(new, |new, (key, value)| new.config(*key, *value));
             harness.create(new, &harness.world.shape.brokers()).await?;
@@ -78,20 +78,20 @@ impl Model {
         })
     }
 
-    /// Tries to write a record to each topic. Returns whether all have taken it.
+    /// Tries to write a record to each topic. Returns whether all have accepted it.
     pub(super) async fn write(&mut self) -> bool {
         let at = Instant::now();
-        let mut are_taken = true;
-        let write = |(name, ..): Choice| {
+        let mut are_accepted = true;
+        let write = |(name, ..): TopicPolicy| {
             let record = Record::new(topic(name), vec![0; RECORD_BYTES]);
             timeout(Duration::from_secs(3), self.producer.write(record))
         };
-        for ((name, ..), written) in CHOICES.into_iter().zip(join_all(CHOICES.map(write)).await) {
+        for ((name, ..), written) in POLICIES.into_iter().zip(join_all(POLICIES.map(write)).await) {
             let offset = written.ok().and_then(|delivered| delivered.ok()?.offset);
             self.sent.entry(name).or_default().extend(offset.map(|offset| (offset, at)));
-            are_taken &= offset.is_some();
+            are_accepted &= offset.is_some();
         }
-        are_taken
+        are_accepted
     }
 
     /// Lets some seconds pass, and checks the invariant after each.
@@ -106,7 +106,7 @@ impl Model {
     /// Checks that each record that any replica has deleted has a reason that its topic's owner
     /// chose.
     pub(super) fn check(&mut self, harness: &Harness) -> Result<()> {
-        for (name, _, allows) in CHOICES {
+        for (name, _, allows) in POLICIES {
             let Some(Offsets { start, end, .. }) = offsets(harness, name) else { continue };
             let sent = self.sent.entry(name).or_default();
             let kept = sent.split_off(&start);
@@ -128,8 +128,9 @@ impl Model {
 
     /// Creates a topic with some records, and deletes it. It must stay in the trash.
     pub(super) async fn put_in_trash(&mut self, harness: &mut Harness, name: &str) -> Result<()> {
-        let of = harness.create(NewTopic::new(name), &harness.world.shape.brokers()).await?;
-        harness.write(&of, (5, RECORD_BYTES), Duration::from_secs(60)).await?;
+        let topic_partition =
+            harness.create(NewTopic::new(name), &harness.world.shape.brokers()).await?;
+        harness.write(&topic_partition, (5, RECORD_BYTES), Duration::from_secs(60)).await?;
         self.in_trash.push(delete(harness, name).await?);
         Ok(())
     }

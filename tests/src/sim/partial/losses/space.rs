@@ -83,8 +83,8 @@ pub(super) async fn foreign_file(harness: &mut Harness, model: &mut Model) -> Re
         disk.set_capacity(None);
     }
     harness.admin().undelete_topic(id, "deleted").await?;
-    let of = harness.acknowledged.keys().next().cloned().expect("it had records");
-    harness.read(&of).await.map(drop)
+    let topic_partition = harness.acknowledged.keys().next().cloned().expect("it had records");
+    harness.read(&topic_partition).await.map(drop)
 }
 
 /// Resizes the foreign file of a node.
@@ -117,8 +117,9 @@ pub(super) async fn inodes(harness: &mut Harness, model: &mut Model) -> Result<(
         delete(harness, &format!("test-{number}")).await?;
     }
     model.watch(harness, 3).await?;
-    let of = harness.create(NewTopic::new("new"), &harness.world.shape.brokers()).await?;
-    harness.write(&of, (1, 100), Duration::from_secs(10)).await?;
+    let topic_partition =
+        harness.create(NewTopic::new("new"), &harness.world.shape.brokers()).await?;
+    harness.write(&topic_partition, (1, 100), Duration::from_secs(10)).await?;
     ensure!(model.write().await, "live topics stop");
     Ok(())
 }
@@ -140,8 +141,9 @@ pub(super) async fn tenant(harness: &mut Harness, model: &mut Model) -> Result<(
     let mut ids = Vec::new();
     for number in 0..6 {
         let name = format!("team-b.{number}");
-        let of = harness.create(NewTopic::new(&name), &harness.world.shape.brokers()).await?;
-        harness.write(&of, (2, RECORD_BYTES), TIMEOUT).await?;
+        let topic_partition =
+            harness.create(NewTopic::new(&name), &harness.world.shape.brokers()).await?;
+        harness.write(&topic_partition, (2, RECORD_BYTES), TIMEOUT).await?;
         ids.push(delete(harness, &name).await?);
         model.watch(harness, 1).await?;
     }

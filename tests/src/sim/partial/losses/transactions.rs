@@ -161,14 +161,14 @@ async fn inject_fault(harness: &mut Harness) -> Result<()> {
 
 /// Returns the committed values of a topic. No transaction may stay open in it.
 async fn read(harness: &mut Harness, name: &str) -> Result<BTreeSet<String>> {
-    let of = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
-    harness.write(&of, (1, 1), TIMEOUT).await?;
-    let last = harness.acknowledged[&of].keys().next_back().copied();
+    let topic_partition = TopicPartition { topic: topic(name), partition: PartitionIndex(0) };
+    harness.write(&topic_partition, (1, 1), TIMEOUT).await?;
+    let last = harness.acknowledged[&topic_partition].keys().next_back().copied();
     let reset = Some(OffsetAt::Start);
     let isolation = Isolation::ReadCommitted;
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
     let mut consumer = Consumer::new(harness.world.cluster_without(None), options);
-    consumer.assign([of]);
+    consumer.assign([topic_partition]);
     let limit = Instant::now() + 2 * TIMEOUT;
     let mut values = BTreeSet::new();
     loop {

@@ -18,13 +18,13 @@ use super::plan::{BATCH_BYTES_MAX, DUE};
 
 const PRODUCER: u32 = 2;
 const BURSTS: usize = 16;
-const TOMORROW: Duration = Duration::from_hours(23);
+const LONG_DELAY: Duration = Duration::from_hours(23);
 /// The header with the number of a job.
 const NUMBER: &str = "job";
 
 #[derive(Clone, Debug)]
 pub(super) struct Job {
-    pub(super) of: TopicPartition,
+    pub(super) topic_partition: TopicPartition,
     pub(super) key: Option<Bytes>,
     pub(super) value: Bytes,
     pub(super) kind: Kind,
@@ -45,13 +45,13 @@ pub(super) enum Kind {
 }
 
 impl Job {
-    pub(super) fn easy(of: &TopicPartition, value: Bytes) -> Self {
-        let of = of.clone();
+    pub(super) fn easy(topic_partition: &TopicPartition, value: Bytes) -> Self {
+        let topic_partition = topic_partition.clone();
         let length = Duration::ZERO;
-        Self { of, key: None, value, kind: Kind::Easy, length, delay: None }
+        Self { topic_partition, key: None, value, kind: Kind::Easy, length, delay: None }
     }
 
-    fn draw(rng: &mut SmallRng, of: &TopicPartition, has_delays: bool) -> Self {
+    fn draw(rng: &mut SmallRng, topic_partition: &TopicPartition, has_delays: bool) -> Self {
         let (kind, repeats) = match rng.random_range(0..40) {
             0 => (Kind::Poison, 1),
             1 => (Kind::Bulky, BATCH_BYTES_MAX / 6),
@@ -64,7 +64,7 @@ impl Job {
         };
         let is_delayed = has_delays && rng.random_ratio(1, 8);
         Self {
-            of: of.clone(),
+            topic_partition: topic_partition.clone(),
             key: rng.random_ratio(7, 8).then(|| format!("key {}", rng.random_range(0..6)).into()),
             value: rng.random::<u64>().to_be_bytes().repeat(repeats).into(),
             kind,
@@ -87,7 +87,7 @@ pub(super) async fn write_all(queue: &Queue) -> Result<()> {
     let compression = *Compression::ALL[1..].choose(&mut rng).expect("not empty");
     let producer = producer(queue, compression)?;
     if queue.plan.has_delays {
-        let job = Job { delay: Some(TOMORROW), ..Job::easy(&partitions[0], Bytes::new()) };
+        let job = Job { delay: Some(LONG_DELAY), ..Job::easy(&partitions[0], Bytes::new()) };
         write(queue, &producer, vec![job]).await?;
     }
     for _ in 0..BURSTS {
@@ -95,7 +95,9 @@ pub(super) async fn write_all(queue: &Queue) -> Result<()> {
         let spread = if rng.random() { 1 } else { partitions.len() };
         let targets: Vec<_> = partitions.sample(&mut rng, spread).collect();
         let count = if rng.random_ratio(1, 3) { 20 } else { rng.random_range(1..5) };
-        let draw = |of: &&TopicPartition| Job::draw(&mut rng, of, queue.plan.has_delays);
+        let draw = |topic_partition: &&TopicPartition| {
+            Job::draw(&mut rng, topic_partition, queue.plan.has_delays)
+        };
         write(queue, &producer, targets.iter().cycle().take(count).map(draw).collect()).await?;
     }
     Ok(())
@@ -120,7 +122,8 @@ pub(super) async fn write(queue: &Queue, producer: &Producer, jobs: Vec<Job>) ->
 }
 
 fn record_of(queue: &Queue, number: usize, job: &Job) -> Record {
-    let record = Record::new(job.of.topic.clone(), job.value.clone()).partition(job.of.partition);
+    let record = Record::new(job.topic_partition.topic.clone(), job.value.clone())
+        .partition(job.topic_partition.partition);
     let record = Record { key: job.key.clone(), ..record }.header(NUMBER, number.to_string());
     let Some(delay) = job.delay else { return record };
     let due = queue.world.date().get() + i64::try_from(delay.as_millis()).expect("fits an i64");

@@ -79,14 +79,14 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         biased;
         failed = Box::pin(queue.watch()) => failed?,
         failed = Box::pin(queue.read_dead_letters()) => failed?,
-        ended = Box::pin(direct(harness, &queue)) => ended?,
+        ended = Box::pin(run_script(harness, &queue)) => ended?,
         _ = workers.next() => unreachable!("the workers work until they are dropped"),
     }
     harness.fault_counts.extend(queue.model().counts());
     Ok(())
 }
 
-async fn direct(harness: &mut Harness, queue: &Queue) -> Result<()> {
+async fn run_script(harness: &mut Harness, queue: &Queue) -> Result<()> {
     tokio::try_join!(
         biased;
         Box::pin(jobs::write_all(queue)),
@@ -117,7 +117,7 @@ impl Queue {
         loop {
             sleep(Duration::from_millis(200)).await;
             self.model().check_waiting();
-            ensure!(!self.world.history.has_broken(), "the run ends early");
+            ensure!(!self.world.history.has_violation(), "the run ends early");
         }
     }
 

@@ -22,7 +22,7 @@ use crate::sim::world::World;
 const WAIT_MAX: Duration = Duration::from_secs(2);
 /// The time within which a broker learns of an acknowledgement, of the end of a session, or of a new
 /// setting.
-const NOTICE: Duration = Duration::from_millis(700);
+const PROPAGATION_MAX: Duration = Duration::from_millis(700);
 
 pub(super) struct Model {
     world: World,
@@ -37,7 +37,7 @@ pub(super) struct Model {
     /// The end of the last planned move; `None` during one.
     pub(super) moved_at: Option<Instant>,
     /// The period in which the group named no dead letter topic.
-    pub(super) unnamed: Option<Range<Instant>>,
+    pub(super) without_dead_letter_topic: Option<Range<Instant>>,
     counts: FaultCounts,
 }
 
@@ -82,7 +82,16 @@ impl Model {
     pub(super) fn new(world: World, plan: Plan) -> Self {
         let (entries, idle, lost_fetches, counts) = Default::default();
         let moved_at = Some(Instant::now());
-        Self { world, plan, entries, idle, lost_fetches, moved_at, unnamed: None, counts }
+        Self {
+            world,
+            plan,
+            entries,
+            idle,
+            lost_fetches,
+            moved_at,
+            without_dead_letter_topic: None,
+            counts,
+        }
     }
 
     /// Counts a case for the statistics.
@@ -142,10 +151,17 @@ impl Model {
     }
 
     /// Records the delivery with this count, and checks the fourth and the sixth rule.
-    pub(super) fn deliver(&mut self, worker: u32, number: usize, count: i16, asked_at: Instant) {
+    pub(super) fn deliver(
+        &mut self,
+        worker: u32,
+        number: usize,
+        count: i16,
+        requested_at: Instant,
+    ) {
         let now = Instant::now();
         let entry = &self.entries[number];
-        let what = format!("worker {worker} gets job {number} of {} ({count})", entry.job.of);
+        let what =
+            format!("worker {worker} gets job {number} of {} ({count})", entry.job.topic_partition);
         self.world.log_event(Event::Note(what.clone()));
         match entry.allowed_at {
             None => {
@@ -160,7 +176,7 @@ impl Model {
             self.world.record_violation(format!("{what}, while a job with its key runs"));
         }
         let entry = &mut self.entries[number];
-        let expiry = asked_at + LOCK..now + LOCK;
+        let expiry = requested_at + LOCK..now + LOCK;
         entry.delivery = Some(Delivery { worker, expiry, state: Work::Running });
         (entry.count, entry.allowed_at, entry.ready_at) = (count, None, None);
         (entry.is_accepted, entry.given_up, entry.finished_at) = (false, None, None);
@@ -174,10 +190,10 @@ impl Model {
         }
         match acknowledge_type {
             AcknowledgeType::Accept => entry.is_accepted = true,
-            AcknowledgeType::Reject => entry.given_up = Some(soon()),
+            AcknowledgeType::Reject => entry.given_up = Some(propagation_period()),
             _ => {
                 entry.delivery = None;
-                self.fail(number, soon(), "backoff after a release");
+                self.fail(number, propagation_period(), "backoff after a release");
             }
         }
     }
@@ -219,7 +235,7 @@ impl Model {
                     entry.given_up = None;
                 }
                 Work::Forgotten if delivery.expiry.start <= now => {}
-                Work::Running | Work::Forgotten => self.fail(number, soon(), kind),
+                Work::Running | Work::Forgotten => self.fail(number, propagation_period(), kind),
             }
         }
     }
@@ -232,9 +248,9 @@ impl Model {
         };
         let waits = |entry: &Entry| self.deliverable_at(entry).is_some_and(is_long_ago);
         if let Some(number) = self.entries.iter().position(waits) {
-            let of = &self.job(number).of;
+            let topic_partition = &self.job(number).topic_partition;
             self.world.record_violation(format!(
-                "job {number} of {of} waits while worker {worker} is idle"
+                "job {number} of {topic_partition} waits while worker {worker} is idle"
             ));
         }
     }
@@ -266,23 +282,29 @@ impl Model {
     /// Checks that each finished job was accepted or has a dead letter, unless it may have been
     /// given up while no topic was named.
     pub(super) fn check_outcomes(&mut self) {
-        let unnamed = self.unnamed.clone().map(|it| it.start..it.end + NOTICE);
+        let without_dead_letter_topic =
+            self.without_dead_letter_topic.clone().map(|it| it.start..it.end + PROPAGATION_MAX);
         let mut waited = 0;
         for (number, entry) in self.entries.iter().enumerate().filter(|(_, it)| !it.is_accepted) {
-            let needs_dead_letter = match (&unnamed, &entry.given_up) {
-                (Some(unnamed), Some(at)) => at.end < unnamed.start || unnamed.end < at.start,
+            let needs_dead_letter = match (&without_dead_letter_topic, &entry.given_up) {
+                (Some(without_dead_letter_topic), Some(at)) => {
+                    at.end < without_dead_letter_topic.start
+                        || without_dead_letter_topic.end < at.start
+                }
                 (Some(_), None) => false,
                 (None, _) => self.plan.has_dead_letters && entry.job.kind != Kind::Easy,
             };
             if needs_dead_letter && entry.dead_letter_read_at.is_none() {
                 self.world.record_violation(format!(
                     "job {number} of {} has no dead letter",
-                    entry.job.of
+                    entry.job.topic_partition
                 ));
             }
-            if let (Some(unnamed), Some(at)) = (&unnamed, &entry.given_up) {
-                let is_late = entry.dead_letter_read_at > Some(unnamed.start);
-                waited += u32::from(at.end < unnamed.start && is_late);
+            if let (Some(without_dead_letter_topic), Some(at)) =
+                (&without_dead_letter_topic, &entry.given_up)
+            {
+                let is_late = entry.dead_letter_read_at > Some(without_dead_letter_topic.start);
+                waited += u32::from(at.end < without_dead_letter_topic.start && is_late);
             }
         }
         self.counts.insert("dead letter that waited for a name", waited);
@@ -312,20 +334,24 @@ impl Model {
             at = at.max(self.entries[predecessor].finished_at?);
         }
         let ready_at = at;
-        for lost in self.lost_fetches.iter().filter(|lost| ready_at <= **lost + 2 * NOTICE) {
+        for lost in self.lost_fetches.iter().filter(|lost| ready_at <= **lost + 2 * PROPAGATION_MAX)
+        {
             count += 1;
-            at = at.max(*lost + NOTICE + self.plan.backoff(count));
+            at = at.max(*lost + PROPAGATION_MAX + self.plan.backoff(count));
         }
         // A new leader starts the backoff again.
         (count < DELIVERIES_MAX).then_some(at.max(self.moved_at? + self.plan.backoff(count)))
     }
 
     fn are_ordered(&self, one: &Job, other: &Job) -> bool {
-        self.plan.has_key_order && one.key.is_some() && one.key == other.key && one.of == other.of
+        self.plan.has_key_order
+            && one.key.is_some()
+            && one.key == other.key
+            && one.topic_partition == other.topic_partition
     }
 }
 
 /// Returns the period in which the broker learns of an event that happens now.
-fn soon() -> Range<Instant> {
-    Instant::now()..Instant::now() + NOTICE
+fn propagation_period() -> Range<Instant> {
+    Instant::now()..Instant::now() + PROPAGATION_MAX
 }

@@ -48,16 +48,18 @@ impl Move {
 pub(super) async fn move_leaders(harness: &mut Harness, queue: &Queue) -> Result<()> {
     for _ in (0..MOVES).filter(|_| queue.plan.brokers > 1) {
         sleep(Duration::from_millis(harness.rng.random_range(2_000..8_000))).await;
-        let how = *Move::ALL.choose(&mut harness.rng).expect("not empty");
-        let mut some: Vec<_> =
+        let planned_move = *Move::ALL.choose(&mut harness.rng).expect("not empty");
+        let mut partitions: Vec<_> =
             queue.plan.partitions().sample(&mut harness.rng, 3).cloned().collect();
-        let is_busy = |of: &TopicPartition| queue.model().is_any_running(|job| job.of == *of);
+        let is_busy = |topic_partition: &TopicPartition| {
+            queue.model().is_any_running(|job| job.topic_partition == *topic_partition)
+        };
         if let Some(busy) = queue.plan.partitions().into_iter().find(is_busy) {
-            queue.model().count(how.name());
-            some.retain(|of| *of != busy);
-            some.insert(0, busy);
+            queue.model().count(planned_move.name());
+            partitions.retain(|topic_partition| *topic_partition != busy);
+            partitions.insert(0, busy);
         }
-        Box::pin(carry_out(harness, queue, how, &some)).await?;
+        Box::pin(carry_out(harness, queue, planned_move, &partitions)).await?;
     }
     Ok(())
 }
@@ -67,33 +69,40 @@ pub(super) async fn move_leaders(harness: &mut Harness, queue: &Queue) -> Result
 pub(super) async fn carry_out(
     harness: &mut Harness,
     queue: &Queue,
-    how: Move,
-    some: &[TopicPartition],
+    planned_move: Move,
+    partitions: &[TopicPartition],
 ) -> Result<()> {
-    harness.log_event(format!("the operator begins: {how:?} of {some:?}"));
+    harness.log_event(format!("the operator begins: {planned_move:?} of {partitions:?}"));
     queue.model().moved_at = None;
-    match how {
+    match planned_move {
         Move::Election => {
-            reassign(harness, some, |[leader, one, other]| vec![one, other, leader]).await?;
-            try_join_all(some.iter().map(|of| harness.elect_preferred(of))).await?;
+            reassign(harness, partitions, |[leader, one, other]| vec![one, other, leader]).await?;
+            try_join_all(
+                partitions.iter().map(|topic_partition| harness.elect_preferred(topic_partition)),
+            )
+            .await?;
         }
-        Move::Reassignment => reassign(harness, some, |[_, one, other]| vec![one, other]).await?,
+        Move::Reassignment => {
+            reassign(harness, partitions, |[_, one, other]| vec![one, other]).await?
+        }
         Move::FollowerRemoval => {
-            reassign(harness, some, |[leader, one, _]| vec![leader, one]).await?
+            reassign(harness, partitions, |[leader, one, _]| vec![leader, one]).await?
         }
         Move::Restart => {
-            let leader = roles(harness, &some[0])[0];
+            let leader = roles(harness, &partitions[0])[0];
             harness.node(leader).stop().await;
             harness.start_stopped().await?;
         }
     }
     harness.log_event("the operator is done");
     queue.model().moved_at = Some(Instant::now());
-    reassign(harness, some, Vec::from).await?;
+    reassign(harness, partitions, Vec::from).await?;
     for topic in harness.world.metadata.image().topics().iter() {
         for (partition, _) in topic.numbered() {
-            let of = TopicPartition { topic: topic.name.clone(), partition };
-            harness.until(&of, "a full ISR", |now| now.isr.len() == queue.plan.brokers).await?;
+            let topic_partition = TopicPartition { topic: topic.name.clone(), partition };
+            harness
+                .until(&topic_partition, "a full ISR", |now| now.isr.len() == queue.plan.brokers)
+                .await?;
         }
     }
     Ok(())
@@ -102,27 +111,29 @@ pub(super) async fn carry_out(
 /// Gives partitions the replicas that `choose` returns for their [roles], and waits for that.
 async fn reassign(
     harness: &Harness,
-    some: &[TopicPartition],
+    partitions: &[TopicPartition],
     choose: impl Fn([NodeId; 3]) -> Vec<NodeId>,
 ) -> Result<()> {
-    let target = |of: &TopicPartition| (of.clone(), Some(choose(roles(harness, of))));
-    let targets: Vec<_> = some.iter().map(target).collect();
+    let target = |topic_partition: &TopicPartition| {
+        (topic_partition.clone(), Some(choose(roles(harness, topic_partition))))
+    };
+    let targets: Vec<_> = partitions.iter().map(target).collect();
     for (_, begun) in harness.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
         begun?;
     }
-    for (of, replicas) in &targets {
+    for (topic_partition, replicas) in &targets {
         let is_done = |now: &Partition| {
             now.reassignment.is_none() && Some(&*now.replicas) == replicas.as_deref()
         };
-        harness.until(of, "its new replicas", is_done).await?;
+        harness.until(topic_partition, "its new replicas", is_done).await?;
     }
     Ok(())
 }
 
 /// Returns the leader of a partition, and then the other brokers.
-fn roles(harness: &Harness, of: &TopicPartition) -> [NodeId; 3] {
+fn roles(harness: &Harness, topic_partition: &TopicPartition) -> [NodeId; 3] {
     let mut brokers = harness.world.shape.brokers();
-    let leader = harness.partition(of).leader;
+    let leader = harness.partition(topic_partition).leader;
     brokers.sort_by_key(|id| Some(*id) != leader);
     brokers.try_into().expect("a cluster has three brokers")
 }
@@ -146,6 +157,6 @@ pub(super) async fn unset_dead_letter_topic(queue: &Queue) -> Result<()> {
     let unset_at = change(&group, DEAD_LETTER_TOPIC_KEY, ConfigChange::Delete).await?;
     change(&topic, DEAD_LETTER_ENABLE_KEY, set("true")).await?;
     change(&group, DEAD_LETTER_TOPIC_KEY, set(DEAD_LETTERS)).await?;
-    queue.model().unnamed = Some(unset_at..Instant::now());
+    queue.model().without_dead_letter_topic = Some(unset_at..Instant::now());
     Ok(())
 }

@@ -16,7 +16,7 @@ pub(super) const DEAD_LETTERS: &str = "dlq.jobs";
 /// The header with the time at which a job is due.
 pub(super) const DUE: &str = "due";
 
-/// The keys that name the dead letter topic, and that let it take dead letters.
+/// The keys that name the dead letter topic, and that let it accept dead letters.
 pub(super) const DEAD_LETTER_TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
 pub(super) const DEAD_LETTER_ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
 
@@ -35,7 +35,7 @@ pub(super) struct Plan {
     /// The first backoff. It doubles once.
     backoff: Duration,
     pub(super) has_key_order: bool,
-    /// True if jobs have times. One of them is due tomorrow.
+    /// True if jobs have delivery times. One of them is due tomorrow.
     pub(super) has_delays: bool,
     pub(super) has_dead_letters: bool,
     /// True if workers end, and let locks expire.

@@ -24,9 +24,9 @@ const READ_BYTES_MAX: u64 = 512 << 10;
 
 /// Makes a leader load the first partition again, and checks the third rule.
 pub(super) async fn check(harness: &mut Harness, queue: &Queue) -> Result<()> {
-    let of = &queue.plan.partitions()[0];
+    let topic_partition = &queue.plan.partitions()[0];
     let producer = jobs::producer(queue, Compression::None)?;
-    let finished = Job::easy(of, vec![0; FINISHED.1].into());
+    let finished = Job::easy(topic_partition, vec![0; FINISHED.1].into());
     jobs::write(queue, &producer, vec![finished; FINISHED.0]).await?;
     queue.drain().await?;
 
@@ -34,14 +34,14 @@ pub(super) async fn check(harness: &mut Harness, queue: &Queue) -> Result<()> {
     let before = bytes_read();
     if queue.plan.brokers > 1 && harness.rng.random() {
         queue.model().count("load by a new leader");
-        let only = std::slice::from_ref(of);
+        let only = std::slice::from_ref(topic_partition);
         Box::pin(operator::carry_out(harness, queue, Move::Election, only)).await?;
     } else {
         queue.model().count("load for new workers");
         queue.restart.notify_waiters();
         sleep(ABSENCE).await;
     }
-    jobs::write(queue, &producer, vec![Job::easy(of, Bytes::new())]).await?;
+    jobs::write(queue, &producer, vec![Job::easy(topic_partition, Bytes::new())]).await?;
     queue.drain().await?;
     let read = bytes_read() - before;
     ensure!(read <= 2 * READ_BYTES_MAX, "a load of two unfinished jobs reads {read} bytes");

@@ -40,7 +40,7 @@ pub(super) struct AcquiredRecord {
     pub(super) job: usize,
     pub(super) count: i16,
     pub(super) broker: NodeId,
-    pub(super) place: PartitionId,
+    pub(super) partition_id: PartitionId,
     offset: i64,
 }
 
@@ -69,23 +69,31 @@ pub(super) struct Session {
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the broker fetches.
-    places: Vec<PartitionId>,
+    partition_ids: Vec<PartitionId>,
 }
 
 impl PartitionId {
     pub(super) fn all_of(topics: &[TopicPartitions]) -> Vec<Self> {
-        let places = topics.iter().flat_map(|it| {
+        let partition_ids = topics.iter().flat_map(|it| {
             it.partitions.iter().map(|index| Self { topic: it.topic_id, index: *index })
         });
-        places.collect()
+        partition_ids.collect()
     }
 }
 
 impl Session {
     pub(super) fn new(world: &World, broker: NodeId, member: StrBytes) -> Self {
         let address = Address::new(world.host(broker), PORT);
-        let places = Vec::new();
-        Self { broker, is_fetching: false, address, member, connection: None, epoch: OPEN, places }
+        let partition_ids = Vec::new();
+        Self {
+            broker,
+            is_fetching: false,
+            address,
+            member,
+            connection: None,
+            epoch: OPEN,
+            partition_ids,
+        }
     }
 
     /// Sends acknowledgements, and fetches from the wanted partitions if there are any. A failure ends the
@@ -105,16 +113,16 @@ impl Session {
         };
         self.connection = Some(connection.clone());
         self.is_fetching = !wanted.is_empty();
-        let answer = if self.is_fetching {
+        let reply = if self.is_fetching {
             self.fetch(&connection, acknowledge_types, wanted, fetch_options).await
         } else {
             self.acknowledge(&connection, acknowledge_types).await
         };
         (self.is_fetching, self.epoch) = (false, self.epoch + 1);
-        if answer.is_err() {
-            (self.connection, self.epoch, self.places) = (None, OPEN, Vec::new());
+        if reply.is_err() {
+            (self.connection, self.epoch, self.partition_ids) = (None, OPEN, Vec::new());
         }
-        answer
+        reply
     }
 
     /// Ends the session with a request, which releases its records.
@@ -132,14 +140,15 @@ impl Session {
         wanted: Vec<PartitionId>,
         fetch_options: FetchOptions,
     ) -> Result<Response> {
-        let known = std::mem::replace(&mut self.places, wanted);
-        let added = self.places.iter().filter(|place| !known.contains(place));
-        let named = known
-            .iter()
-            .chain(acknowledge_types.iter().map(|(acquired_record, _)| &acquired_record.place));
+        let known = std::mem::replace(&mut self.partition_ids, wanted);
+        let added = self.partition_ids.iter().filter(|partition_id| !known.contains(partition_id));
+        let named = known.iter().chain(
+            acknowledge_types.iter().map(|(acquired_record, _)| &acquired_record.partition_id),
+        );
         let forget =
             |it: &PartitionId| TopicPartitions { topic_id: it.topic, partitions: vec![it.index] };
-        let forgotten = named.filter(|place| !self.places.contains(place)).map(forget);
+        let forgotten =
+            named.filter(|partition_id| !self.partition_ids.contains(partition_id)).map(forget);
         let request = ShareFetchRequest {
             group_id: Some(text(GROUP)),
             member_id: Some(self.member.clone()),
@@ -156,19 +165,20 @@ impl Session {
         };
         let response = connection.call(&request).await?;
         ensure!(response.error_code == 0, "the fetch fails with {}", response.error_code);
-        let mut answer = Response::default();
+        let mut reply = Response::default();
         for topic in response.responses {
             for fetched in topic.partitions {
-                let place = PartitionId { topic: topic.topic_id, index: fetched.partition_index };
+                let partition_id =
+                    PartitionId { topic: topic.topic_id, index: fetched.partition_index };
                 if fetched.acknowledge_error_code == 0 {
-                    answer.stored.push(place);
+                    reply.stored.push(partition_id);
                 }
-                answer
-                    .acquired_records
-                    .extend(self.acquired_records(place, &fetched).expect("the jobs are intact"));
+                reply.acquired_records.extend(
+                    self.acquired_records(partition_id, &fetched).expect("the jobs are intact"),
+                );
             }
         }
-        Ok(answer)
+        Ok(reply)
     }
 
     async fn acknowledge(
@@ -194,7 +204,7 @@ impl Session {
 
     fn acquired_records(
         &self,
-        place: PartitionId,
+        partition_id: PartitionId,
         fetched: &Fetched,
     ) -> Result<Vec<AcquiredRecord>> {
         let mut jobs = BTreeMap::new();
@@ -209,7 +219,7 @@ impl Session {
         });
         let acquired_record = |(offset, count)| {
             let job = *jobs.get(&offset).context("an acquired record is missing")?;
-            Ok(AcquiredRecord { job, count, broker: self.broker, place, offset })
+            Ok(AcquiredRecord { job, count, broker: self.broker, partition_id, offset })
         };
         acquired.map(acquired_record).collect()
     }
@@ -220,9 +230,9 @@ fn by_topic(
     added: impl Iterator<Item = PartitionId>,
     acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
 ) -> Vec<AcknowledgeTopic> {
-    let mut named: BTreeMap<_, _> = added.map(|place| (place, Vec::new())).collect();
+    let mut named: BTreeMap<_, _> = added.map(|partition_id| (partition_id, Vec::new())).collect();
     for (acquired_record, acknowledge_type) in acknowledge_types {
-        named.entry(acquired_record.place).or_default().push(AcknowledgementBatch {
+        named.entry(acquired_record.partition_id).or_default().push(AcknowledgementBatch {
             first_offset: acquired_record.offset,
             last_offset: acquired_record.offset,
             acknowledge_types: vec![*acknowledge_type as i8],

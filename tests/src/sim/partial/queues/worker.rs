@@ -100,7 +100,7 @@ impl<'a> Worker<'a> {
         ));
         tokio::join!(
             biased;
-            self.membership.keep(|places| self.change(|state| state.assigned = places)),
+            self.membership.keep(|partition_ids| self.change(|state| state.assigned = partition_ids)),
             self.do_jobs(rng),
             join_all(sessions.iter_mut().map(|session| self.send_requests(session))),
         );
@@ -149,12 +149,12 @@ impl<'a> Worker<'a> {
         let broker = session.broker;
         loop {
             let wanted = self.wanted_from(broker);
-            let is_here =
+            let is_for_broker =
                 |(acquired_record, _): &mut (AcquiredRecord, _)| acquired_record.broker == broker;
             let acknowledge_types: Vec<_> =
-                self.state.borrow_mut().acknowledge_types.extract_if(.., is_here).collect();
+                self.state.borrow_mut().acknowledge_types.extract_if(.., is_for_broker).collect();
             if wanted.is_empty() && acknowledge_types.is_empty() {
-                // Nothing announces a new leader.
+                // A change of leader causes no notification, so this polls.
                 drop(timeout(3 * RETRY, self.changed.notified()).await);
             } else if !Box::pin(self.exchange(session, &acknowledge_types, wanted)).await {
                 sleep(RETRY).await;
@@ -169,43 +169,43 @@ impl<'a> Worker<'a> {
         acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
         wanted: Vec<PartitionId>,
     ) -> bool {
-        let asked_at = Instant::now();
-        let asks = !wanted.is_empty();
+        let requested_at = Instant::now();
+        let is_fetch = !wanted.is_empty();
         for (acquired_record, acknowledge_type) in acknowledge_types.iter() {
             self.queue.model().decide(acquired_record.job, *acknowledge_type);
         }
-        if asks {
+        if is_fetch {
             self.change(|state| (state.asked, state.is_asking) = (Some(session.broker), true));
         }
         let options = self.membership.cluster.options();
-        let answer =
+        let reply =
             session.exchange(options, acknowledge_types, (wanted, self.fetch_options)).await;
-        match &answer {
-            Ok(answer) => self.receive(answer, acknowledge_types, asked_at),
+        match &reply {
+            Ok(reply) => self.receive(reply, acknowledge_types, requested_at),
             Err(error) => {
                 self.log_event(&format!("has no session with {}: {error}", session.broker))
             }
         }
-        self.change(|state| state.is_asking &= !asks);
-        answer.is_ok()
+        self.change(|state| state.is_asking &= !is_fetch);
+        reply.is_ok()
     }
 
     /// Takes in a response, and checks the first rule.
     fn receive(
         &self,
-        answer: &Response,
+        reply: &Response,
         acknowledge_types: &[(AcquiredRecord, AcknowledgeType)],
-        asked_at: Instant,
+        requested_at: Instant,
     ) {
         let mut model = self.queue.model();
         for (acquired_record, acknowledge_type) in acknowledge_types {
-            if !answer.stored.contains(&acquired_record.place) {
+            if !reply.stored.contains(&acquired_record.partition_id) {
                 self.log_event(&format!("cannot {acknowledge_type:?} job {}", acquired_record.job));
             } else if *acknowledge_type != AcknowledgeType::Release {
                 model.confirm(acquired_record.job);
             }
         }
-        let got = answer.acquired_records.len();
+        let got = reply.acquired_records.len();
         let asked = self.fetch_options.records.unsigned_abs() as usize;
         if got > asked {
             let what = format!("worker {} asks for {asked} records, and gets {got}", self.number);
@@ -213,8 +213,8 @@ impl<'a> Worker<'a> {
         } else if got == asked && !self.fetch_options.is_exact {
             model.count("full response");
         }
-        for acquired_record in &answer.acquired_records {
-            model.deliver(self.number, acquired_record.job, acquired_record.count, asked_at);
+        for acquired_record in &reply.acquired_records {
+            model.deliver(self.number, acquired_record.job, acquired_record.count, requested_at);
             self.state.borrow_mut().jobs.push_back((*acquired_record, Instant::now() + HOLD_MAX));
         }
     }
@@ -226,16 +226,21 @@ impl<'a> Worker<'a> {
             return Vec::new();
         }
         let image = self.queue.world.metadata.image();
-        let leader_of = |place: &PartitionId| {
-            let topic = image.topics().by_id(TopicId(place.topic))?;
-            topic.partition(PartitionIndex(place.index))?.leader
+        let leader_of = |partition_id: &PartitionId| {
+            let topic = image.topics().by_id(TopicId(partition_id.topic))?;
+            topic.partition(PartitionIndex(partition_id.index))?.leader
         };
         let leaders: BTreeSet<_> = state.assigned.iter().filter_map(leader_of).collect();
         let next = leaders.iter().find(|id| Some(**id) > state.asked).or(leaders.first());
         if self.is_round_robin && next != Some(&broker) {
             return Vec::new();
         }
-        state.assigned.iter().filter(|place| leader_of(place) == Some(broker)).copied().collect()
+        state
+            .assigned
+            .iter()
+            .filter(|partition_id| leader_of(partition_id) == Some(broker))
+            .copied()
+            .collect()
     }
 
     fn change(&self, change: impl FnOnce(&mut WorkerState)) {

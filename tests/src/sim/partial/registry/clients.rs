@@ -58,7 +58,7 @@ impl<'a> Client<'a> {
             sleep(Duration::from_millis(self.rng.random_range(1..800))).await;
             let subject = KEPT[self.rng.random_range(0..KEPT.len())];
             match self.rng.random_range(0..10) {
-                0..3 => self.keep(subject).await,
+                0..3 => self.register_and_keep(subject).await,
                 3 => self.register_and_purge(format!("own-{}-{iteration}", self.number)).await,
                 4 => _ = self.register(CONTESTED).await,
                 5 => _ = self.delete(CONTESTED, false).await,
@@ -96,7 +96,7 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
-    async fn keep(&mut self, subject: &str) {
+    async fn register_and_keep(&mut self, subject: &str) {
         if let Some(id) = self.register(subject).await {
             self.model.borrow_mut().kept.insert((subject.to_owned(), id));
         }

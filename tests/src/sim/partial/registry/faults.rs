@@ -19,24 +19,24 @@ const FAULTS: usize = 3;
 /// Carries out the faults of a run, and waits until the cluster has recovered.
 pub(super) async fn inject_all(
     harness: &mut Harness,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     is_unclean: bool,
 ) -> Result<()> {
     for number in 0..FAULTS {
         pause(harness, 3_000).await;
         if is_unclean && number == 1 {
-            Box::pin(lose_in_sync_replicas(harness, of)).await?;
+            Box::pin(lose_in_sync_replicas(harness, topic_partition)).await?;
         } else {
-            Box::pin(inject(harness, of)).await?;
+            Box::pin(inject(harness, topic_partition)).await?;
         }
-        harness.until(of, "a full ISR", has_full_isr).await?;
+        harness.until(topic_partition, "a full ISR", has_full_isr).await?;
     }
     pause(harness, 3_000).await;
     Ok(())
 }
 
-async fn inject(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
-    let leader = harness.partition(of).leader.filter(|_| harness.rng.random_bool(0.5));
+async fn inject(harness: &mut Harness, topic_partition: &TopicPartition) -> Result<()> {
+    let leader = harness.partition(topic_partition).leader.filter(|_| harness.rng.random_bool(0.5));
     let victim = leader.unwrap_or_else(|| any_node(harness));
     match harness.rng.random_range(0..6) {
         0 | 1 => {
@@ -74,21 +74,28 @@ async fn inject(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
 
 /// Lets one replica fall behind, and destroys the others. The operator then elects a leader that
 /// lacks acknowledged schemas.
-async fn lose_in_sync_replicas(harness: &mut Harness, of: &TopicPartition) -> Result<()> {
+async fn lose_in_sync_replicas(
+    harness: &mut Harness,
+    topic_partition: &TopicPartition,
+) -> Result<()> {
     count(harness, "unclean election");
     let survivor = any_node(harness);
     halt(harness, survivor).await;
-    harness.until(of, "a smaller ISR", |now| !now.isr.contains(&survivor)).await?;
+    harness.until(topic_partition, "a smaller ISR", |now| !now.isr.contains(&survivor)).await?;
     pause(harness, 6_000).await;
     for id in harness.world.shape.brokers().into_iter().filter(|id| *id != survivor) {
         replace_disk(harness, id);
     }
     harness.start_stopped().await?;
     let limit = Instant::now() + TIMEOUT;
-    while !has_full_isr(&harness.partition(of)) {
-        ensure!(Instant::now() < limit, "{of} does not recover: {:?}", harness.partition(of));
-        if harness.partition(of).leader.is_none() {
-            let only = std::slice::from_ref(of);
+    while !has_full_isr(&harness.partition(topic_partition)) {
+        ensure!(
+            Instant::now() < limit,
+            "{topic_partition} does not recover: {:?}",
+            harness.partition(topic_partition)
+        );
+        if harness.partition(topic_partition).leader.is_none() {
+            let only = std::slice::from_ref(topic_partition);
             drop(harness.admin().elect_leaders(Election::Unclean, Some(only)).await);
         }
         sleep(Duration::from_secs(1)).await;
@@ -111,6 +118,6 @@ fn count(harness: &mut Harness, kind: &'static str) {
     *harness.fault_counts.entry(kind).or_default() += 1;
 }
 
-async fn pause(harness: &mut Harness, most_ms: u64) {
-    sleep(Duration::from_millis(harness.rng.random_range(0..most_ms))).await;
+async fn pause(harness: &mut Harness, max_ms: u64) {
+    sleep(Duration::from_millis(harness.rng.random_range(0..max_ms))).await;
 }

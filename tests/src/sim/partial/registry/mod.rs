@@ -38,14 +38,14 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let world = harness.world.clone();
     let model = RefCell::default();
     let brokers = world.shape.brokers();
-    let of = harness.create(eagerly_compacted(), &brokers).await?;
+    let topic_partition = harness.create(eagerly_compacted(), &brokers).await?;
     let auditor = Client::new(&world, 0, &model);
     Box::pin(auditor.configure(brokers[0])).await?;
 
     let clients = (1..=CLIENTS).map(|number| Box::pin(Client::new(&world, number, &model).work()));
     tokio::select! {
         biased;
-        ended = Box::pin(faults::inject_all(harness, &of, is_unclean)) => ended?,
+        ended = Box::pin(faults::inject_all(harness, &topic_partition, is_unclean)) => ended?,
         _ = join_all(clients) => unreachable!("the clients work until they are dropped"),
     }
 

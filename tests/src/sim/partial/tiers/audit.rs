@@ -79,7 +79,7 @@ impl Audit {
         let mut facts = self.model.facts();
         facts.start = starts.fold(facts.start.max(remote.start), Offset::max);
         facts.end = running.iter().map(|it| it.offsets.end).fold(facts.end, Offset::max);
-        facts.settle(self.model.kind)
+        facts.check_losses(self.model.kind)
     }
 
     /// Checks that no epoch range has grown after its leader was deposed.
@@ -144,7 +144,9 @@ impl Audit {
 
     fn compare_log(&self, harness: &Harness, leader: &Replica) -> Result<()> {
         let local = leader.offsets.local_start..leader.offsets.end;
-        for batch in replicas::read(&harness.world, leader.id, &self.model.of).into_values() {
+        for batch in
+            replicas::read(&harness.world, leader.id, &self.model.topic_partition).into_values()
+        {
             for (offset, record_id) in
                 record_ids(batch)?.into_iter().filter(|(at, _)| local.contains(at))
             {
@@ -160,7 +162,8 @@ pub(super) fn running_replicas(harness: &Harness, model: &Model) -> Vec<Replica>
     let running = harness.fleet.processes.iter().filter(|process| process.runs());
     let found = running.filter_map(|process| {
         let topics = process.broker().registry().topics();
-        let partition = topics.by_id(model.id)?.partition(model.of.partition)?.lock().ok()?;
+        let partition =
+            topics.by_id(model.id)?.partition(model.topic_partition.partition)?.lock().ok()?;
         let leads = partition.leader().ok().map(|leader| leader.epoch());
         Some(Replica { id: process.id, leads, offsets: partition.offsets() })
     });

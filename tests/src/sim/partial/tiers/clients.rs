@@ -22,7 +22,7 @@ use crate::sim::history::RecordId;
 use crate::sim::world::World;
 
 /// The share group.
-pub(super) const SHARERS: &str = "sharers";
+pub(super) const SHARE_GROUP: &str = "sharers";
 
 /// The time after which a producer gives up on a step.
 const TIMEOUT: Duration = Duration::from_secs(8);
@@ -66,7 +66,7 @@ impl Client {
     /// Writes in transactions, and aborts some of them.
     pub(super) async fn transact(mut self) {
         while self.continues() {
-            let producer = self.producer(Some(self.model.of.topic.to_string()));
+            let producer = self.producer(Some(self.model.topic_partition.topic.to_string()));
             if succeeds(producer.init_transactions()).await {
                 while self.continues() && Box::pin(self.run_transaction(&producer)).await {
                     sleep(Duration::from_millis(self.rng.random_range(1..1_000))).await;
@@ -138,7 +138,8 @@ impl Client {
     }
 
     async fn send(&self, producer: &Producer, record_id: RecordId) -> bool {
-        let record = Record::new(self.model.of.topic.clone(), record_id.to_value(RECORD_BYTES));
+        let record =
+            Record::new(self.model.topic_partition.topic.clone(), record_id.to_value(RECORD_BYTES));
         let sent = Instant::now();
         let written = timeout(TIMEOUT, producer.write(record)).await;
         let Some(offset) = written.ok().and_then(|it| it.ok()?.offset) else { return false };
@@ -185,11 +186,11 @@ impl Client {
             partition_bytes_max: self.rng.random_range(1..50_usize) * RECORD_BYTES,
             ..ConsumerOptions::default()
         };
-        let of = self.model.of.clone();
+        let topic_partition = self.model.topic_partition.clone();
         let possible_losses = self.model.facts().possible_losses;
         let mut consumer = Consumer::new(self.world.cluster(self.id), options);
-        consumer.assign([of.clone()]);
-        consumer.seek_to(&of, OffsetAt::Start);
+        consumer.assign([topic_partition.clone()]);
+        consumer.seek_to(&topic_partition, OffsetAt::Start);
         let mut next = Offset::ZERO;
         loop {
             if !wants(&self.model.facts(), next) {
@@ -208,7 +209,7 @@ impl Client {
                 }
                 Err(error) => {
                     let is_out_of_range = error.code() == Some(ErrorCode::OffsetOutOfRange);
-                    let position = consumer.position(&of).filter(|_| is_out_of_range);
+                    let position = consumer.position(&topic_partition).filter(|_| is_out_of_range);
                     let denied = position.map(|offset| (offset, "gets OFFSET_OUT_OF_RANGE"));
                     self.model.facts().denied.extend(denied);
                     return false;
@@ -241,11 +242,12 @@ impl Client {
 
     /// Accepts records in the share group. It joins late, when the first ones are only in the
     /// store.
-    pub(super) async fn share(mut self) {
+    pub(super) async fn consume_in_share_group(mut self) {
         sleep(Duration::from_millis(self.rng.random_range(0..8_000))).await;
         let cluster = self.world.cluster(self.id);
-        let topics = vec![self.model.of.topic.clone()];
-        let mut consumer = ShareConsumer::new(&cluster, ShareOptions::in_group(SHARERS), topics);
+        let topics = vec![self.model.topic_partition.topic.clone()];
+        let mut consumer =
+            ShareConsumer::new(&cluster, ShareOptions::in_group(SHARE_GROUP), topics);
         while self.continues() {
             for delivery in consumer.poll(PAUSE).await.unwrap_or_default() {
                 let record_id = delivery.record.value.as_deref().and_then(RecordId::of);
@@ -259,8 +261,10 @@ impl Client {
 
     fn report(&self, checked: Result<()>) {
         if let Err(error) = checked {
-            self.world
-                .record_violation(format!("client {} of {}: {error:#}", self.id, self.model.of));
+            self.world.record_violation(format!(
+                "client {} of {}: {error:#}",
+                self.id, self.model.topic_partition
+            ));
         }
     }
 }

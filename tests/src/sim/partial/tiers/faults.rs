@@ -23,17 +23,17 @@ use crate::sim::world::PORT;
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The error of a wrong clock: more than the brokers tolerate, and far more than any retention.
 const CLOCK_ERROR_MS: i64 = 150_000;
-/// The number of records that only a cut-off leader takes. Its log then reaches beyond the first
-/// remote segments of its successor.
-const STRAY_RECORDS: usize = 40;
+/// The number of records that only an isolated leader accepts. Its log then reaches beyond the
+/// first remote segments of its successor.
+const DIVERGED_RECORDS: usize = 40;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.
 pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
     if scenario.harness.rng.random_ratio(2, 3) {
         let (name, fault) = STORE_FAULTS[scenario.harness.rng.random_range(0..STORE_FAULTS.len())];
-        let lasts = Duration::from_millis(scenario.harness.rng.random_range(500..10_000));
+        let duration = Duration::from_millis(scenario.harness.rng.random_range(500..10_000));
         scenario.count(name);
-        scenario.harness.world.bucket.fail(fault, lasts);
+        scenario.harness.world.bucket.fail(fault, duration);
         scenario.watch_up_to(2_000).await?;
     }
     let is_cluster = scenario.harness.fleet.processes.len() > 1;
@@ -51,7 +51,7 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
     }
 }
 
-/// Takes the store away for an hour. The clients rest meanwhile, which keeps the run short.
+/// Takes the store away for an hour. The clients are stopped meanwhile, which keeps the run short.
 pub(super) async fn long_outage(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("an hour without the store");
     scenario.harness.world.bucket.fail(StoreFault::Away, 2 * HOUR);
@@ -70,7 +70,7 @@ async fn write_without_store(scenario: &mut Scenario<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Audits the topics before a fault that may take records which readers have seen, but which were
+/// Audits the topics before a fault that may lose records which readers have seen, but which were
 /// not acknowledged.
 fn announce_possible_loss(scenario: &mut Scenario<'_>, kind: &'static str) -> Result<()> {
     scenario.count(kind);
@@ -110,7 +110,8 @@ async fn set_wrong_clock(scenario: &mut Scenario<'_>) -> Result<()> {
 /// it is deposed.
 async fn isolate_leader(scenario: &mut Scenario<'_>) -> Result<()> {
     let model = scenario.choose(|_| true);
-    let Some(leader) = model.and_then(|it| scenario.harness.partition(&it.of).leader) else {
+    let Some(leader) = model.and_then(|it| scenario.harness.partition(&it.topic_partition).leader)
+    else {
         return Ok(());
     };
     scenario.count("isolated leader");
@@ -130,7 +131,7 @@ async fn await_replicas(scenario: &mut Scenario<'_>) -> Result<()> {
         .await
 }
 
-/// Gives one node an empty disk. That may cost no record.
+/// Gives one node an empty disk. No record may be lost.
 async fn replace_disk(scenario: &mut Scenario<'_>) -> Result<()> {
     await_replicas(scenario).await?;
     announce_possible_loss(scenario, "lost disk")?;
@@ -145,26 +146,28 @@ async fn replace_disk(scenario: &mut Scenario<'_>) -> Result<()> {
 
 /// Deletes all replicas of a topic, or all but one whose log has diverged. An unclean election then
 /// keeps the remote log.
-async fn lose_replicas(scenario: &mut Scenario<'_>, keeps_stray: bool) -> Result<()> {
+async fn lose_replicas(scenario: &mut Scenario<'_>, keeps_diverged: bool) -> Result<()> {
     // A lost marker leaves a transaction open, a share group remembers lost offsets, and a toggled
     // topic may have no remote log.
     let has_queue = scenario.has_queue;
-    let suits = |it: &Model| {
+    let is_suitable = |it: &Model| {
         !(it.has_transactions || it.kind == Kind::Toggled || (has_queue && it.kind == Kind::Kept))
     };
-    let Some(model) = scenario.choose(suits) else { return Ok(()) };
+    let Some(model) = scenario.choose(is_suitable) else { return Ok(()) };
     await_replicas(scenario).await?;
-    let stray = scenario.harness.partition(&model.of).leader.filter(|_| keeps_stray);
-    if let Some(leader) = stray {
+    let diverged =
+        scenario.harness.partition(&model.topic_partition).leader.filter(|_| keeps_diverged);
+    if let Some(leader) = diverged {
         Box::pin(diverge(scenario, &model, leader)).await?;
     }
     announce_possible_loss(
         scenario,
-        if stray.is_some() { "diverged replica" } else { "lost replicas" },
+        if diverged.is_some() { "diverged replica" } else { "lost replicas" },
     )?;
     scenario.harness.crash_all(Crash::Killed);
-    for id in scenario.harness.world.shape.brokers().into_iter().filter(|id| Some(*id) != stray) {
-        if let Ok(subdir) = scenario.harness.subdir(id, &model.of) {
+    for id in scenario.harness.world.shape.brokers().into_iter().filter(|id| Some(*id) != diverged)
+    {
+        if let Ok(subdir) = scenario.harness.subdir(id, &model.topic_partition) {
             scenario.harness.world.disk(id).restore(&subdir, None);
         }
     }
@@ -175,7 +178,7 @@ async fn lose_replicas(scenario: &mut Scenario<'_>, keeps_stray: bool) -> Result
     elect_uncleanly(scenario, &model).await
 }
 
-/// Lets a leader take records that no follower gets, kills it, and gives its successor time to
+/// Lets a leader accept records that no follower gets, kills it, and gives its successor time to
 /// upload others at their offsets.
 async fn diverge(scenario: &mut Scenario<'_>, model: &Model, leader: NodeId) -> Result<()> {
     let world = scenario.harness.world.clone();
@@ -184,29 +187,36 @@ async fn diverge(scenario: &mut Scenario<'_>, model: &Model, leader: NodeId) -> 
     let flows = Vec::from_iter(followers.map(flow));
     world.network.add_fault(&flows, PacketFault::Silence);
     scenario.watch(Duration::from_millis(600), |_| false).await?;
-    let fork = model.facts().end;
+    let divergence_offset = model.facts().end;
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
     let producer = scenario.harness.producer(options)?;
-    for _ in 0..STRAY_RECORDS {
+    for _ in 0..DIVERGED_RECORDS {
         let value = model.facts().next_record_id(0).to_value(RECORD_BYTES);
-        drop(producer.send(Record::new(model.of.topic.clone(), value)).await?);
+        drop(producer.send(Record::new(model.topic_partition.topic.clone(), value)).await?);
     }
     drop(timeout(PROMPTLY, producer.flush()).await);
     scenario.audit()?;
     scenario.harness.node(leader).die(Crash::Killed);
     world.network.heal(&flows, PacketFault::Silence);
-    scenario.watch(4 * PROMPTLY, |scenario| remote_end(scenario, model) > fork).await.map(drop)
+    scenario
+        .watch(4 * PROMPTLY, |scenario| remote_end(scenario, model) > divergence_offset)
+        .await
+        .map(drop)
 }
 
-/// Elects a leader whenever the partition has none, until it takes records again.
+/// Elects a leader whenever the partition has none, until it accepts records again.
 async fn elect_uncleanly(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
     let limit = Instant::now() + EVENTUALLY;
     let acks = model.facts().acks;
     while !scenario.watch(Duration::from_secs(1), |_| model.facts().acks > acks).await? {
-        let partition = scenario.harness.partition(&model.of);
-        ensure!(Instant::now() < limit, "{} does not recover: {partition:?}", model.of);
+        let partition = scenario.harness.partition(&model.topic_partition);
+        ensure!(
+            Instant::now() < limit,
+            "{} does not recover: {partition:?}",
+            model.topic_partition
+        );
         if partition.leader.is_none() {
-            let only = std::slice::from_ref(&model.of);
+            let only = std::slice::from_ref(&model.topic_partition);
             drop(scenario.harness.admin().elect_leaders(Election::Unclean, Some(only)).await);
         }
     }

@@ -25,7 +25,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use self::audit::{Audit, is_in_an_incremental_segment, running_replicas};
-use self::clients::{Client, SHARERS};
+use self::clients::{Client, SHARE_GROUP};
 use self::model::{Kind, Model};
 use super::harness::Harness;
 use crate::sim::shape::Role::Both;
@@ -101,7 +101,7 @@ impl<'a> Scenario<'a> {
             // Lost responses count as deliveries, but no record should reach the limit.
             let settings =
                 [("share.auto.offset.reset", "earliest"), ("share.delivery.count.limit", "25")];
-            let group = Resource::Group(SHARERS.into());
+            let group = Resource::Group(SHARE_GROUP.into());
             harness.admin().alter_configs(&group, &changes(&settings), false).await?;
         }
         let clients = JoinSet::new();
@@ -117,8 +117,8 @@ impl<'a> Scenario<'a> {
     }
 
     /// Draws one of the existing topics that suit a purpose.
-    fn choose(&mut self, suits: impl Fn(&Model) -> bool) -> Option<Model> {
-        let suitable = Vec::from_iter(self.models().into_iter().filter(suits));
+    fn choose(&mut self, is_suitable: impl Fn(&Model) -> bool) -> Option<Model> {
+        let suitable = Vec::from_iter(self.models().into_iter().filter(is_suitable));
         suitable.choose(&mut self.harness.rng).cloned()
     }
 
@@ -146,7 +146,7 @@ impl<'a> Scenario<'a> {
                 self.spawn_client(&model, Client::transact);
             }
             if self.has_queue && model.kind == Kind::Kept {
-                self.spawn_client(&model, Client::share);
+                self.spawn_client(&model, Client::consume_in_share_group);
             }
         }
     }
@@ -164,9 +164,9 @@ impl<'a> Scenario<'a> {
 
     fn audit(&mut self) -> Result<()> {
         for audit in &mut self.audits {
-            audit.check(self.harness).with_context(|| audit.model.of.to_string())?;
+            audit.check(self.harness).with_context(|| audit.model.topic_partition.to_string())?;
         }
-        ensure!(!self.harness.world.history.has_broken(), "the run ends early");
+        ensure!(!self.harness.world.history.has_violation(), "the run ends early");
         Ok(())
     }
 
@@ -183,9 +183,9 @@ impl<'a> Scenario<'a> {
         }
     }
 
-    /// Audits the topics for a random time of up to `most_ms`.
-    async fn watch_up_to(&mut self, most_ms: u64) -> Result<()> {
-        let time = Duration::from_millis(self.harness.rng.random_range(0..most_ms));
+    /// Audits the topics for a random time of up to `max_ms`.
+    async fn watch_up_to(&mut self, max_ms: u64) -> Result<()> {
+        let time = Duration::from_millis(self.harness.rng.random_range(0..max_ms));
         self.watch(time, |_| false).await.map(drop)
     }
 
@@ -194,7 +194,9 @@ impl<'a> Scenario<'a> {
         if self.watch(EVENTUALLY, is_met).await? {
             return Ok(());
         }
-        let describe = |it: &Model| format!("{}: {:?}", it.of, running_replicas(self.harness, it));
+        let describe = |it: &Model| {
+            format!("{}: {:?}", it.topic_partition, running_replicas(self.harness, it))
+        };
         let replicas = Vec::from_iter(self.models().iter().map(describe));
         bail!("timed out waiting until {what}: {replicas:?}")
     }
@@ -210,7 +212,7 @@ impl<'a> Scenario<'a> {
     /// Heals the store, and checks all that must hold at the end.
     async fn finish(mut self) -> Result<()> {
         self.harness.world.bucket.heal();
-        Box::pin(owner::conclude(&mut self)).await?;
+        Box::pin(owner::prepare_final_checks(&mut self)).await?;
         self.await_writes("all topics take records").await?;
         self.stop_clients().await?;
         self.until("the local records are gone", |scenario| !scenario.has_local_records()).await?;
@@ -223,7 +225,7 @@ impl<'a> Scenario<'a> {
         self.until("readers have all records", Self::have_clients_stopped).await?;
         if self.has_queue {
             let kept = self.choose(|it| it.kind == Kind::Kept).context("a topic is gone")?;
-            self.spawn_client(&kept, Client::share);
+            self.spawn_client(&kept, Client::consume_in_share_group);
             let has_all = |_: &mut Self| {
                 let facts = kept.facts();
                 facts

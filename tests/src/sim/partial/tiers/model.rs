@@ -17,7 +17,7 @@ pub(super) const RECORD_BYTES: usize = 4_000;
 /// with the headers.
 pub(super) const CAPPED_RECORDS: i64 = 12;
 /// The retention of [`Kind::Brief`].
-pub(super) const BRIEFLY: Duration = Duration::from_secs(6);
+pub(super) const SHORT_RETENTION: Duration = Duration::from_secs(6);
 
 /// The choices of a topic's owner. All but the last begin as tiered topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub(super) enum Kind {
 pub(super) struct Model {
     pub(super) kind: Kind,
     pub(super) id: TopicId,
-    pub(super) of: TopicPartition,
+    pub(super) topic_partition: TopicPartition,
     /// True if it also has a transactional producer.
     pub(super) has_transactions: bool,
     pub(super) facts: Arc<Mutex<Facts>>,
@@ -54,7 +54,7 @@ impl Model {
 
     /// Returns the key of its remote log.
     pub(super) fn key(&self) -> (TopicId, PartitionIndex) {
-        (self.id, self.of.partition)
+        (self.id, self.topic_partition.partition)
     }
 }
 
@@ -78,7 +78,8 @@ pub(super) struct Facts {
     /// sent.
     acknowledged: BTreeMap<Offset, (RecordId, Instant)>,
     pub(super) uncommitted: BTreeMap<RecordId, Uncommitted>,
-    /// The records of all remote segments that have ever counted. Transaction markers have no record id.
+    /// The records of all remote segments that were ever committed. Transaction markers have no
+    /// record id.
     uploaded: BTreeMap<Offset, Option<RecordId>>,
     /// The records that the share group has received.
     pub(super) shared: BTreeSet<RecordId>,
@@ -92,7 +93,7 @@ pub(super) struct Facts {
     pub(super) released: Offset,
     /// The highest log start that DeleteRecords has confirmed.
     pub(super) trimmed: Offset,
-    /// The number of faults that may have taken records which were visible, but not acknowledged.
+    /// The number of faults that may have lost records which were visible, but not acknowledged.
     /// Readers then start over.
     pub(super) possible_losses: u32,
 }
@@ -117,7 +118,7 @@ impl Facts {
         Ok(())
     }
 
-    /// Records a record of a remote segment that counts.
+    /// Records a record of a committed remote segment.
     pub(super) fn record_uploaded(
         &mut self,
         offset: Offset,
@@ -165,18 +166,18 @@ impl Facts {
 
     /// Checks that the owner has chosen the loss of each record before the log start, and that
     /// readers have missed no other.
-    pub(super) fn settle(&mut self, kind: Kind) -> Result<()> {
+    pub(super) fn check_losses(&mut self, kind: Kind) -> Result<()> {
         let kept = self.acknowledged.split_off(&self.start);
         for (offset, (_, sent)) in std::mem::replace(&mut self.acknowledged, kept) {
             // A leader may have counted one more record, and died before anyone saw it.
             let age = sent.elapsed();
             let later = self.end.get() - offset.get();
-            let is_chosen = match kind {
+            let is_allowed = match kind {
                 Kind::Capped => later >= CAPPED_RECORDS,
-                Kind::Brief => age >= BRIEFLY,
+                Kind::Brief => age >= SHORT_RETENTION,
                 _ => offset < self.released,
             };
-            ensure!(is_chosen, "offset {offset} is lost after {age:.1?}, {later} before the end");
+            ensure!(is_allowed, "offset {offset} is lost after {age:.1?}, {later} before the end");
         }
         let start = self.start.max(self.released);
         for (offset, how) in std::mem::take(&mut self.denied) {

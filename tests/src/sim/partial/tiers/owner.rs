@@ -12,7 +12,7 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use tokio::time::timeout;
 
-use super::model::{BRIEFLY, CAPPED_RECORDS, Kind, Model, RECORD_BYTES};
+use super::model::{CAPPED_RECORDS, Kind, Model, RECORD_BYTES, SHORT_RETENTION};
 use super::{Scenario, changes};
 use crate::sim::partial::harness::{Harness, PROMPTLY};
 
@@ -23,7 +23,7 @@ const ATTEMPTS: usize = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
     Tiered,
-    /// It keeps its history, but uploads no more.
+    /// It keeps its remote segments, but uploads no more.
     Frozen,
     BackedUp,
     Local,
@@ -32,7 +32,7 @@ enum Mode {
 pub(super) async fn create(harness: &mut Harness, kind: Kind) -> Result<Model> {
     let name = format!("{kind:?}").to_lowercase();
     let retention_ms =
-        if kind == Kind::Brief { BRIEFLY.as_millis().to_string() } else { "-1".into() };
+        if kind == Kind::Brief { SHORT_RETENTION.as_millis().to_string() } else { "-1".into() };
     let mut new = NewTopic::new(&name)
         .config("segment.ms", harness.rng.random_range(200..1_500_u32).to_string())
         .config("retention.ms", retention_ms);
@@ -40,19 +40,19 @@ pub(super) async fn create(harness: &mut Harness, kind: Kind) -> Result<Model> {
         new = new.config("retention.bytes", (CAPPED_RECORDS * RECORD_BYTES as i64).to_string());
     }
     if kind != Kind::BackedUp {
-        let tail_bytes = if harness.rng.random() { "8000" } else { "-2" };
+        let local_bytes = if harness.rng.random() { "8000" } else { "-2" };
         new = new
             .config("remote.storage.enable", "true")
             .config("local.retention.ms", harness.rng.random_range(300..3_000_u32).to_string())
-            .config("local.retention.bytes", tail_bytes);
+            .config("local.retention.bytes", local_bytes);
     }
     let mut replicas = harness.world.shape.brokers();
     replicas.shuffle(&mut harness.rng);
-    let of = harness.create(new, &replicas).await?;
+    let topic_partition = harness.create(new, &replicas).await?;
     let id = harness.world.metadata.image().topic(&name).context("no such topic")?.id;
     // Markers would count as records in the check of `retention.bytes`.
     let has_transactions = kind != Kind::Capped && harness.rng.random_ratio(1, 3);
-    Ok(Model { kind, id, of, has_transactions, facts: Arc::default() })
+    Ok(Model { kind, id, topic_partition, has_transactions, facts: Arc::default() })
 }
 
 /// Changes one of the topics.
@@ -73,7 +73,7 @@ pub(super) async fn act(scenario: &mut Scenario<'_>) -> Result<()> {
 
 /// Prepares the final checks: the toggled topic is tiered again, and every other run purges a
 /// topic.
-pub(super) async fn conclude(scenario: &mut Scenario<'_>) -> Result<()> {
+pub(super) async fn prepare_final_checks(scenario: &mut Scenario<'_>) -> Result<()> {
     if let Some(model) = scenario.choose(|it| it.kind == Kind::Toggled) {
         Box::pin(toggle(scenario, &model, Mode::Tiered)).await?;
     }
@@ -95,7 +95,7 @@ async fn trim(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
         before
     };
     let admin = scenario.harness.admin();
-    let wanted = [(model.of.clone(), Some(before))].into();
+    let wanted = [(model.topic_partition.clone(), Some(before))].into();
     let response = timeout(PROMPTLY, admin.delete_records(&wanted)).await;
     if matches!(response, Ok(Ok(each)) if each.iter().all(|(_, start)| start.is_ok())) {
         let mut facts = model.facts();
@@ -106,25 +106,25 @@ async fn trim(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
 
 async fn toggle(scenario: &mut Scenario<'_>, model: &Model, mode: Mode) -> Result<()> {
     scenario.count("toggled settings");
-    scenario.harness.log_event(format!("{} becomes {mode:?}", model.of));
-    let keeps_history = matches!(mode, Mode::Tiered | Mode::Frozen);
+    scenario.harness.log_event(format!("{} becomes {mode:?}", model.topic_partition));
+    let keeps_remote_records = matches!(mode, Mode::Tiered | Mode::Frozen);
     let flag = |is_set: bool| if is_set { "true" } else { "false" };
     let settings = [
-        ("remote.storage.enable", flag(keeps_history)),
-        ("remote.log.delete.on.disable", flag(!keeps_history)),
+        ("remote.storage.enable", flag(keeps_remote_records)),
+        ("remote.log.delete.on.disable", flag(!keeps_remote_records)),
         ("remote.log.copy.disable", flag(mode == Mode::Frozen)),
         ("remote.backup.enable", flag(mode != Mode::Local)),
         ("local.retention.ms", if mode == Mode::Tiered { "500" } else { "-2" }),
         ("local.retention.bytes", "-2"),
     ];
-    if !keeps_history {
+    if !keeps_remote_records {
         model.facts().released = Offset(i64::MAX);
     }
-    let resource = Resource::Topic(model.of.topic.to_string());
+    let resource = Resource::Topic(model.topic_partition.topic.to_string());
     let changes = changes(&settings);
     let alter = async |admin: &Admin| admin.alter_configs(&resource, &changes, false).await;
     let is_set = |image: &Image| {
-        let values = image.configs().of_topic(&model.of.topic);
+        let values = image.configs().of_topic(&model.topic_partition.topic);
         settings.iter().all(|&(key, wanted)| {
             values.and_then(|values| values.get(key)).is_some_and(|value| &**value == wanted)
         })
@@ -143,7 +143,7 @@ async fn reassign(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
         replicas.shuffle(&mut scenario.harness.rng);
         replicas.truncate(scenario.harness.rng.random_range(2..=3));
         let admin = scenario.harness.admin();
-        let targets = [(model.of.clone(), Some(replicas))];
+        let targets = [(model.topic_partition.clone(), Some(replicas))];
         drop(admin.reassign_each(&targets, ReplicationFactor::MayChange).await);
         scenario.watch_up_to(1_000).await?;
         drop(admin.elect_leaders(Election::Preferred, None).await);
@@ -152,7 +152,7 @@ async fn reassign(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
 }
 
 async fn delete(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
-    let names = [model.of.topic.clone()];
+    let names = [model.topic_partition.topic.clone()];
     let delete = async |admin: &Admin| admin.delete_topics(&names).await.map(drop);
     retry_until_done(scenario, delete, |image| image.topics().by_id(model.id).is_none()).await
 }
@@ -163,7 +163,8 @@ async fn undelete(scenario: &mut Scenario<'_>, model: &Model) -> Result<()> {
     scenario.count("undelete");
     delete(scenario, model).await?;
     scenario.watch_up_to(8_000).await?;
-    let undelete = async |admin: &Admin| admin.undelete_topic(model.id, &model.of.topic).await;
+    let undelete =
+        async |admin: &Admin| admin.undelete_topic(model.id, &model.topic_partition.topic).await;
     retry_until_done(scenario, undelete, |image| image.topics().by_id(model.id).is_some()).await
 }
 

@@ -1,4 +1,4 @@
-//! Hostile input on the ZooKeeper port gets an error, and costs only its sender.
+//! Hostile input on the ZooKeeper port gets an error, and affects only its sender.
 
 use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read, Write};
@@ -101,7 +101,7 @@ fn mutated_frames_get_a_response_or_close_their_connection() {
     for frame in frames.iter().cycle().take(5000) {
         let frame = mutated(frame, &mut rng);
         match attacker.exchange(&frame) {
-            Ok(answer) => _ = codes.insert(answer.err()),
+            Ok(response) => _ = codes.insert(response.err()),
             Err(error) => {
                 let kinds =
                     [ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset, ErrorKind::BrokenPipe];

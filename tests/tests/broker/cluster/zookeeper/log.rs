@@ -24,8 +24,8 @@ fn write(broker: &Sapwood, client_id: &str, value: &str) -> i16 {
     let mut request = one_record(LOG, 60_000);
     request.topic_data[0].partition_data[0].records = Some(batch);
     let frame = encode_request(9, 7, Some(client_id), &request).expect("a frame").into_bytes();
-    let answer = RawClient::connect(broker.address()).send(&frame);
-    RawClient::decode::<ProduceRequest>(9, answer).responses[0].partition_responses[0].error_code
+    let payload = RawClient::connect(broker.address()).send(&frame);
+    RawClient::decode::<ProduceRequest>(9, payload).responses[0].partition_responses[0].error_code
 }
 
 #[tokio::test]

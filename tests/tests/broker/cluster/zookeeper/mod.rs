@@ -97,12 +97,12 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     assert_eq!(client.get(path, false), Err(NO_NODE));
     assert_eq!(client.set(path, "many", -1), Err(BAD_ARGUMENTS));
     client.set(path, "42", -1).expect("a commit");
-    let of = partition(&TopicName::new("t").expect("a name"), 1);
+    let topic_partition = partition(&TopicName::new("t").expect("a name"), 1);
     let mut offsets = admin.committed_offsets("g").await.expect("offsets");
-    let mut committed = offsets.remove(&of).flatten().expect("an offset");
+    let mut committed = offsets.remove(&topic_partition).flatten().expect("an offset");
     assert_eq!(committed.offset.get(), 42);
     committed.offset = committed.offset.next();
-    admin.commit_offsets("g", &[(of, committed)].into()).await.expect("a commit");
+    admin.commit_offsets("g", &[(topic_partition, committed)].into()).await.expect("a commit");
     assert_eq!(client.get(path, false), Ok("43".into()));
     client.create("/consumers/g/ids", "", 0).expect("a node beside the offsets");
     assert_eq!(client.children("/consumers/g", false), Ok("ids offsets".into()));
@@ -152,11 +152,11 @@ async fn an_offset_has_the_time_of_its_commit() {
         let created = client.create("/clock", "", SEQUENTIAL).expect("a stored node");
         times(client, &created)[1]
     };
-    let of = partition(&TopicName::new("t").expect("a name"), 0);
+    let topic_partition = partition(&TopicName::new("t").expect("a name"), 0);
     for is_current_client in [false, true] {
         let before = now(&mut client);
         if is_current_client {
-            let offsets = [(of.clone(), CommittedOffset::at(Offset(2)))].into();
+            let offsets = [(topic_partition.clone(), CommittedOffset::at(Offset(2)))].into();
             admin.commit_offsets("g", &offsets).await.expect("a commit");
         } else {
             client.set(path, "1", -1).expect("a commit");
@@ -277,7 +277,7 @@ async fn the_log_is_shortened_and_a_restart_restores_the_tree_from_its_snapshot(
     }
     let log = partition(&TopicName::new("__zookeeper").expect("a name"), 0);
     let kafka = TestClient::to(broker.address());
-    let is_short = async || kafka.extent(&log).await.is_ok_and(|(start, _)| start > 0);
+    let is_short = async || kafka.offset_bounds(&log).await.is_ok_and(|(start, _)| start > 0);
     wait::until_async("a snapshot", LIMIT, is_short).await.expect("the log is shortened");
     client.set("/busy", "last", 30).expect("a change after the snapshot");
 

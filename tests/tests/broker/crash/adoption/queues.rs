@@ -83,7 +83,8 @@ async fn adopted_groups_continue_where_kafka_left_them() {
     assert_eq!(delay.as_deref(), Some("0"));
 
     worker.leave(Reject, &[7]).await;
-    let has_both = async || client.extent(&partition(&letters, 0)).await.is_ok_and(|it| it.1 == 2);
+    let has_both =
+        async || client.offset_bounds(&partition(&letters, 0)).await.is_ok_and(|it| it.1 == 2);
     wait::until_async("Kafka's dead letter and ours", LIMIT, has_both).await.expect("in time");
     broker.stop().expect("a clean shutdown");
 }

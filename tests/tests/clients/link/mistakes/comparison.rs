@@ -83,7 +83,7 @@ async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
     // Kafka needs one pass to remove the records, one to mark the marker, and one to remove it.
     for _ in 0..4 {
         let end = source
-            .extent(&sapwood_tests::test_client::partition(&record("").topic, 0))
+            .offset_bounds(&sapwood_tests::test_client::partition(&record("").topic, 0))
             .await
             .expect("the end")
             .1;

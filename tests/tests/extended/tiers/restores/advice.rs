@@ -7,14 +7,14 @@ use sapwood_tests::fixtures::cluster::{short_timeouts, succeeds_in_time};
 use sapwood_tests::fixtures::log_files::overwrite;
 use sapwood_tests::fixtures::replicas::until;
 use sapwood_tests::fixtures::restores::restore;
-use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, LATEST, TempStore};
 use sapwood_tests::process::{Cluster, wait};
 
 use crate::tiers::log::Log;
 use crate::tiers::{END, HISTORY, LIMIT, Tiered};
 
 /// Starts three brokers that look for no damage.
-fn start_cluster(folder: &Folder) -> Cluster {
+fn start_cluster(folder: &TempStore) -> Cluster {
     let cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         folder.configure(properties);
@@ -24,7 +24,7 @@ fn start_cluster(folder: &Folder) -> Cluster {
 }
 
 /// Starts a cluster in which broker 2 is down, and has the only local copy of the history.
-fn miss_an_offload(folder: &Folder) -> (Cluster, Log) {
+fn miss_an_offload(folder: &TempStore) -> (Cluster, Log) {
     let mut cluster = start_cluster(folder);
     let log = Log::at(cluster.brokers[0].address());
     log.create("--replica-assignment 1:2 -c min.insync.replicas=1 -c remote.storage.enable=true");
@@ -41,7 +41,7 @@ fn miss_an_offload(folder: &Folder) -> (Cluster, Log) {
 
 #[tokio::test]
 async fn a_replica_that_has_missed_an_offload_finds_and_repairs_damage_when_it_is_started() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let (mut cluster, log) = miss_an_offload(&folder);
     let names = folder.remote_segment_names();
     fs::remove_file(folder.root().join(names[2].key())).expect("the remote segment is removed");
@@ -55,7 +55,7 @@ async fn a_replica_that_has_missed_an_offload_finds_and_repairs_damage_when_it_i
 
 #[tokio::test]
 async fn a_replica_that_has_missed_an_offload_keeps_its_records_for_a_new_bucket() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let (mut cluster, log) = miss_an_offload(&folder);
     // The follower may not know that the last batch is committed.
     let last_remote_segment = *folder.remote_segment_names().last().expect("a remote segment");
@@ -80,7 +80,7 @@ async fn a_replica_that_has_missed_an_offload_keeps_its_records_for_a_new_bucket
 
 #[tokio::test]
 async fn a_broker_without_the_store_of_the_others_serves_the_history_once_it_has_their_url() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut cluster = start_cluster(&folder);
     let log = Log::at(cluster.brokers[0].address());
     log.create_with_history("--replica-assignment 1");
@@ -99,7 +99,7 @@ async fn a_broker_without_the_store_of_the_others_serves_the_history_once_it_has
 
 #[tokio::test]
 async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let mut tiered = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
@@ -126,7 +126,7 @@ async fn a_rehearsal_becomes_a_real_restore_with_empty_directories() {
 
 #[tokio::test]
 async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
-    let shared = Folder::create();
+    let shared = TempStore::create();
     let owner = Tiered::with_local_retention(&shared);
     let mut other_cluster = Tiered::beside(&shared);
     other_cluster.log.create_with_history("-p 1");
@@ -135,7 +135,7 @@ async fn two_clusters_in_one_store_keep_their_records_when_one_gets_its_own() {
 
     other_cluster.await_backup();
     other_cluster.broker.stop().expect("the broker stops");
-    let own = Folder::create();
+    let own = TempStore::create();
     let restarted = other_cluster.broker.restart_with(|properties| own.configure(properties));
     restarted.expect("the broker restarts");
     let advice = other_cluster.log.await_advice("object store of broker 1");

@@ -7,7 +7,7 @@ use client::producer::Record;
 use protocol::ids::{Offset, TopicName};
 use sapwood_tests::fixtures::logins::{login, with};
 use sapwood_tests::fixtures::restores::{restore, restore_cluster};
-use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST, await_backup};
+use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, LATEST, TempStore, await_backup};
 use sapwood_tests::process::{
     Cluster, NewCluster, has_each_number_once, run_sapwood, wait, write_numbers,
 };
@@ -42,7 +42,7 @@ fn describe(cluster: &Cluster) -> Value {
 }
 
 async fn assert_everything_survives(old_nodes: usize, new_nodes: usize) {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let nodes = |count| {
         let new = NewCluster::of(count, |_, properties| {
             folder.configure(properties);
@@ -108,7 +108,7 @@ async fn three_nodes_are_restored_to_three() {
 
 #[tokio::test]
 async fn the_history_stays_in_the_store_and_uploads_continue_after_it() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let (new, _) = Tiered::restored(&folder, "");
     let log = &new.log;
@@ -123,7 +123,7 @@ async fn the_history_stays_in_the_store_and_uploads_continue_after_it() {
 
 #[tokio::test]
 async fn a_topic_that_is_not_tiered_keeps_the_records_that_a_restore_leaves_in_the_store() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old = Tiered::start(&folder);
     old.log.create("-p 1");
     old.log.write(0..END);
@@ -173,7 +173,7 @@ async fn table(log: &Log) -> (BTreeMap<Vec<u8>, Vec<u8>>, usize) {
 
 #[tokio::test]
 async fn a_compacted_topic_is_restored_to_the_disk_without_its_deleted_keys() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old = Tiered::start_with(&folder, |it| _ = it.set("log.cleaner.backoff.ms", "100"));
     let log = &old.log;
     let client = old.log.client();
@@ -197,7 +197,7 @@ async fn a_compacted_topic_is_restored_to_the_disk_without_its_deleted_keys() {
 
 #[tokio::test]
 async fn a_topic_in_the_trash_can_be_undeleted_after_a_restore() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.log.run("topic delete logs -y");
@@ -210,7 +210,7 @@ async fn a_topic_in_the_trash_can_be_undeleted_after_a_restore() {
 
 #[tokio::test]
 async fn a_topic_without_a_backup_stays_out_of_the_store_and_starts_empty_at_its_end() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old = Tiered::start(&folder);
     old.log.create("-p 1 -c remote.backup.enable=false");
     old.log.write(0..64);

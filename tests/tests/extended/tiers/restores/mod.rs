@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use sapwood_tests::fixtures::restores::restore;
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use serde_json::Value;
 
 use super::Tiered;
@@ -20,7 +20,7 @@ use super::Tiered;
 impl Tiered {
     /// Restores a new broker with these options, and starts it. Also returns the report of the
     /// command.
-    fn restored(folder: &Folder, options: &str) -> (Self, Value) {
+    fn restored(folder: &TempStore, options: &str) -> (Self, Value) {
         let mut report = Value::Null;
         let tiered = Self::start_with(folder, |properties| report = restore(properties, options));
         assert_eq!(report["restored"], true, "{report}");

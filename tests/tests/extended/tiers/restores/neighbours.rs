@@ -2,7 +2,7 @@
 
 use client::producer::Record;
 use sapwood_tests::fixtures::restores::{restore, try_restore};
-use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, LATEST, TempStore};
 use sapwood_tests::process::{run_sapwood, wait};
 
 use super::{assert_unchanged, files};
@@ -11,7 +11,7 @@ use crate::tiers::{END, HISTORY, LIMIT, Tiered, await_remote_segments};
 
 #[tokio::test]
 async fn a_rehearsal_changes_no_byte_of_the_store() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let before = files(&folder.root());
     let mut rehearsal = Tiered::start_with(&folder, |properties| {
@@ -41,7 +41,7 @@ async fn a_rehearsal_changes_no_byte_of_the_store() {
 
 #[test]
 fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let mut rehearsal = Tiered::start_with(&folder, |properties| {
         restore(properties.set("remote.store.read.only", "true"), "");
@@ -57,7 +57,7 @@ fn a_rehearsal_that_may_write_is_warned_against_a_claim() {
 
 #[tokio::test]
 async fn an_old_cluster_that_returns_and_the_restored_one_collect_no_garbage_until_a_discard() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.broker.kill();
@@ -91,7 +91,7 @@ async fn an_old_cluster_that_returns_and_the_restored_one_collect_no_garbage_unt
 
 #[tokio::test]
 async fn a_restored_cluster_is_restored_again_with_the_records_of_both() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let (second, report) = Tiered::restored(&folder, "");
     second.log.await_offset(LATEST, END);

@@ -11,7 +11,7 @@ use protocol::messages::offset_for_leader_epoch_request::{
 };
 use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 use sapwood_tests::fixtures::restores::restore;
-use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{EARLIEST, EARLIEST_LOCAL, LATEST, TempStore};
 use sapwood_tests::process::{CmdOutput, NewCluster, Properties, run_sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 use tempfile::TempDir;
@@ -27,7 +27,7 @@ fn start_expecting_failure(node: &Properties) -> CmdOutput {
 
 #[tokio::test]
 async fn a_broker_that_has_lost_its_volume_exits_and_names_the_restore() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
     tiered.await_backup();
     tiered.broker.kill();
@@ -51,7 +51,7 @@ async fn a_broker_that_has_lost_its_volume_exits_and_names_the_restore() {
 
 #[test]
 fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_remote_segments() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     fs::remove_dir_all(folder.root().join("backups")).expect("the backups are not copied yet");
     let dir = TempDir::new().expect("a directory");
@@ -66,7 +66,7 @@ fn an_empty_node_creates_no_cluster_on_a_store_that_has_only_remote_segments() {
 
 #[test]
 fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let new =
         NewCluster::of(1, |_, properties| folder.configure(properties)).expect("the settings");
@@ -81,7 +81,7 @@ fn empty_controllers_create_no_cluster_on_a_store_with_backups() {
 
 #[tokio::test]
 async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_their_records() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let remote_segments = folder.remote_segments();
     let other_cluster = Tiered::beside(&folder);
@@ -113,7 +113,7 @@ async fn a_claim_refuses_the_backups_of_another_cluster_and_a_discard_names_thei
 
 #[tokio::test]
 async fn a_restore_keeps_the_retention_of_a_configuration_that_is_lost() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old =
         Tiered::start_with(&folder, |properties| _ = properties.set("log.retention.hours", "2160"));
     old.log.create("-p 1");
@@ -131,7 +131,7 @@ async fn a_restore_keeps_the_retention_of_a_configuration_that_is_lost() {
 
 #[tokio::test]
 async fn a_broker_without_its_store_is_unhealthy_and_a_download_needs_none() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut old = Tiered::with_local_retention(&folder);
     old.await_backup();
     old.broker
@@ -153,7 +153,7 @@ async fn a_broker_without_its_store_is_unhealthy_and_a_download_needs_none() {
 
 #[test]
 fn the_end_of_the_old_clusters_epoch_is_known_after_its_records_have_left_the_disk() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let (mut new, _) = Tiered::restored(&folder, "");
     new.log.await_offset(LATEST, END);

@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::extension::TakeBackup;
 use sapwood_tests::fixtures::acls;
 use sapwood_tests::fixtures::restores::{restore, shared_options, try_restore};
-use sapwood_tests::fixtures::tiers::{Folder, LATEST};
+use sapwood_tests::fixtures::tiers::{LATEST, TempStore};
 use sapwood_tests::process::{
     NewCluster, Sapwood, has_each_number_once, run_sapwood, sapwood_command, wait, write_numbers,
 };
@@ -15,13 +15,13 @@ use sapwood_tests::raw_client::RawClient;
 use super::{assert_unchanged, files};
 use crate::tiers::{END, HISTORY, LIMIT, Tiered};
 
-fn with_lasting_backups(folder: &Folder) -> Tiered {
+fn with_lasting_backups(folder: &TempStore) -> Tiered {
     Tiered::start_with(folder, |it| _ = it.set("remote.backup.keep.ms", "3600000"))
 }
 
 #[tokio::test]
 async fn directories_with_the_data_of_another_cluster_are_left_alone() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut old = with_lasting_backups(&folder);
     old.log.create("-p 1");
     old.log.write(0..64);
@@ -48,7 +48,7 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
 /// An init container runs the command before each start.
 #[tokio::test]
 async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let mut options = String::new();
     let mut new = Tiered::start_with(&folder, |properties| {
@@ -70,7 +70,7 @@ async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
 
 #[tokio::test]
 async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     Tiered::with_local_retention(&folder).lose();
     let remote_segment = folder.remote_segment_names()[2];
     fs::remove_file(folder.root().join(remote_segment.key()))
@@ -105,7 +105,7 @@ async fn missing_objects_are_named_and_their_loss_must_be_accepted() {
 
 #[test]
 fn a_node_that_was_restored_from_another_backup_cannot_join() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let old = with_lasting_backups(&folder);
     old.log.run("topic create orders -p 3");
     let [earlier, later] = [0..30, 30..60].map(|numbers| {
@@ -141,7 +141,7 @@ fn a_node_that_was_restored_from_another_backup_cannot_join() {
 /// Its steps delay commits, and return the offsets of all groups.
 #[test]
 fn only_a_user_with_cluster_action_may_take_part_in_a_backup() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let mut logins = String::new();
     let tiered = Tiered::start_with(&folder, |properties| logins = acls::enable_acls(properties));
     let allow = |operation: &str| {

@@ -1,7 +1,7 @@
 //! Transactions that are open in a backup.
 
 use protocol::ErrorCode;
-use sapwood_tests::fixtures::tiers::Folder;
+use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::wait;
 use sapwood_tests::raw_producer::RawProducer;
 
@@ -24,7 +24,7 @@ fn settled(mut request: impl FnMut() -> ErrorCode) -> ErrorCode {
 
 #[test]
 fn an_open_transaction_is_aborted_and_its_producer_cannot_commit_the_second_half() {
-    let folder = Folder::create();
+    let folder = TempStore::create();
     let connect = |tiered: &Tiered, id| RawProducer::connect(tiered.broker.address(), id, "logs");
     let old = Tiered::start(&folder);
     old.log.create("-p 1 -c retention.ms=-1");

@@ -55,7 +55,8 @@ impl FetchContext {
             return fetched;
         }
         let image = self.broker.image();
-        let remote = image.remote().log(hosted.key()).filter(|log| log.may_have_history());
+        let remote =
+            image.remote().log(hosted.key()).filter(|log| log.may_have_remote_only_records());
         // This broker's image may not show the first upload yet.
         let is_tiered =
             topics.by_id(hosted.topic_id).is_some_and(|topic| topic.config().remote_storage_enable);

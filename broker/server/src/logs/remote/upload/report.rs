@@ -70,7 +70,7 @@ impl Partitions {
         };
         let offsets = partition.offsets();
         let image = self.image();
-        let offloading_tier = tier.filter(|tier| tier.log().may_have_history());
+        let offloading_tier = tier.filter(|tier| tier.log().may_have_remote_only_records());
         let damaged = offloading_tier
             .and_then(|tier| image.remote().damage().in_log(hosted.key(), tier.log()).next());
         let lost = damaged
