@@ -36,8 +36,8 @@ impl FromStr for Bytes {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("invalid size {text:?}; examples: 100, 64KiB, 1MB");
-        let bytes = scaled(text.trim_end_matches('B')).ok_or_else(wrong)?;
+        let invalid = || format!("invalid size {text:?}; examples: 100, 64KiB, 1MB");
+        let bytes = scaled(text.trim_end_matches('B')).ok_or_else(invalid)?;
         if bytes <= (1u64 << 30) as f64 {
             Ok(Self(bytes as usize))
         } else {
@@ -82,8 +82,8 @@ mod tests {
         assert_eq!("2M".parse(), Ok(Count(2_000_000)));
         assert_eq!("50k".parse(), Ok(Rate::PerSecond(50_000.0)));
         assert_eq!("max".parse(), Ok(Rate::Max));
-        for wrong in ["", "-1", "1x", "KiB", "9GiBB9", "1..2"] {
-            assert!(wrong.parse::<Bytes>().is_err(), "{wrong}");
+        for invalid in ["", "-1", "1x", "KiB", "9GiBB9", "1..2"] {
+            assert!(invalid.parse::<Bytes>().is_err(), "{invalid}");
         }
         assert!("0".parse::<Rate>().is_err() && "1.5".parse::<Count>().is_err());
         assert!("2GiB".parse::<Bytes>().is_err());

@@ -57,24 +57,17 @@ pub(crate) struct Drain {
 }
 
 impl Drain {
-    pub(crate) fn start(cluster: &Cluster, workers_of_queue: &Workers) -> Self {
+    pub(crate) fn start(cluster: &Cluster, workers: &Workers) -> Self {
         let progress = Arc::new(Mutex::new(Progress {
-            by_member: vec![0; workers_of_queue.members],
+            by_member: vec![0; workers.members],
             ..Progress::default()
         }));
         let member = |index| {
-            let consumer = ShareConsumer::new(
-                cluster,
-                workers_of_queue.options.clone(),
-                vec![workers_of_queue.topic.clone()],
-            );
-            work(consumer, index, workers_of_queue.clone(), Arc::clone(&progress))
+            let consumer =
+                ShareConsumer::new(cluster, workers.options.clone(), vec![workers.topic.clone()]);
+            work(consumer, index, workers.clone(), Arc::clone(&progress))
         };
-        Self {
-            began: clock::now(),
-            members: (0..workers_of_queue.members).map(member).collect(),
-            progress,
-        }
+        Self { began: clock::now(), members: (0..workers.members).map(member).collect(), progress }
     }
 
     /// Waits for a moment, and returns the progress. Returns `None` once the members have ended, or
@@ -107,7 +100,7 @@ impl Drain {
 async fn work(
     mut consumer: ShareConsumer,
     index: usize,
-    workers_of_queue: Workers,
+    workers: Workers,
     progress: Arc<Mutex<Progress>>,
 ) -> Result<(), Error> {
     let failures = Arc::clone(&progress);
@@ -116,18 +109,17 @@ async fn work(
         failures.lock().total.unconfirmed +=
             failed.map(|(offsets, _)| offsets.end.abs_diff(offsets.start)).sum::<u64>();
     });
-    let goes_on = |progress: &Progress| {
-        !progress.is_stopped && progress.total.records < workers_of_queue.wanted
-    };
-    while goes_on(&progress.lock()) {
+    let should_continue =
+        |progress: &Progress| !progress.is_stopped && progress.total.records < workers.wanted;
+    while should_continue(&progress.lock()) {
         let deliveries = consumer.poll(POLL).await?;
         if deliveries.is_empty() {
             continue;
         }
         let arrived = clock::now();
         let mut new = Count { records: deliveries.len() as u64, ..Count::default() };
-        if !workers_of_queue.work.is_zero() {
-            sleep(workers_of_queue.work * deliveries.len() as u32).await;
+        if !workers.work.is_zero() {
+            sleep(workers.work * deliveries.len() as u32).await;
         }
         for delivery in &deliveries {
             new.bytes += [&delivery.record.key, &delivery.record.value]
@@ -145,7 +137,7 @@ async fn work(
         total.repeated += new.repeated;
         by_member[index] += new.records;
     }
-    // The listener has counted a failure.
+    // If this fails, the listener has already counted the unconfirmed records.
     drop(consumer.close().await);
     Ok(())
 }

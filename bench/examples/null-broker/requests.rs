@@ -41,38 +41,44 @@ impl Broker {
         let version = request.i16()?;
         let correlation_id = request.i32()?;
         request.string()?;
-        let answer = Writer::answering(correlation_id);
+        let response = Writer::for_response(correlation_id);
         match key {
-            API_VERSIONS => Ok(Some(api_versions(answer, version))),
-            METADATA => self.metadata(answer, &mut request, version).map(Some),
-            PRODUCE => self.produce(answer, &mut request, version),
+            API_VERSIONS => Ok(Some(api_versions(response, version))),
+            METADATA => self.metadata(response, &mut request, version).map(Some),
+            PRODUCE => self.produce(response, &mut request, version),
             other => bail!("no answer to API {other}"),
         }
     }
 
-    fn metadata(&self, answer: Writer, request: &mut Reader<'_>, version: i16) -> Result<Vec<u8>> {
+    fn metadata(
+        &self,
+        response: Writer,
+        request: &mut Reader<'_>,
+        version: i16,
+    ) -> Result<Vec<u8>> {
         let count = request.i32()?.max(0);
         let topics = (0..count).map(|_| request.string()).collect::<Result<Vec<_>>>()?;
-        let answer = if version >= 3 { answer.i32(0) } else { answer };
-        let mut answer = answer.i32(1).i32(NODE).string(b"127.0.0.1").i32(i32::from(self.port));
-        answer = if version >= 1 { answer.i16(-1) } else { answer };
-        answer = if version >= 2 { answer.string(b"null") } else { answer };
-        answer = if version >= 1 { answer.i32(NODE) } else { answer };
-        answer = answer.i32(count);
+        let response = if version >= 3 { response.i32(0) } else { response };
+        let mut response = response.i32(1).i32(NODE).string(b"127.0.0.1").i32(i32::from(self.port));
+        response = if version >= 1 { response.i16(-1) } else { response };
+        response = if version >= 2 { response.string(b"null") } else { response };
+        response = if version >= 1 { response.i32(NODE) } else { response };
+        response = response.i32(count);
         for topic in topics {
-            answer = answer.i16(0).string(topic);
-            answer = if version >= 1 { answer.i8(0) } else { answer };
-            answer = answer.i32(self.partitions);
+            response = response.i16(0).string(topic);
+            response = if version >= 1 { response.i8(0) } else { response };
+            response = response.i32(self.partitions);
             for partition in 0..self.partitions {
-                answer = answer.i16(0).i32(partition).i32(NODE).i32(1).i32(NODE).i32(1).i32(NODE);
+                response =
+                    response.i16(0).i32(partition).i32(NODE).i32(1).i32(NODE).i32(1).i32(NODE);
             }
         }
-        Ok(answer.frame())
+        Ok(response.frame())
     }
 
     fn produce(
         &self,
-        answer: Writer,
+        response: Writer,
         request: &mut Reader<'_>,
         version: i16,
     ) -> Result<Option<Vec<u8>>> {
@@ -82,19 +88,19 @@ impl Broker {
         let acks = request.i16()?;
         let _timeout = request.i32()?;
         let topics = request.i32()?;
-        let mut answer = answer.i32(topics);
+        let mut response = response.i32(topics);
         for _ in 0..topics {
-            answer = answer.string(request.string()?);
+            response = response.string(request.string()?);
             let partitions = request.i32()?;
-            answer = answer.i32(partitions);
+            response = response.i32(partitions);
             for _ in 0..partitions {
-                answer = answer.i32(request.i32()?).i16(0).i64(self.append(request.blob()?)?);
-                answer = if version >= 2 { answer.i64(-1) } else { answer };
-                answer = if version >= 5 { answer.i64(0) } else { answer };
+                response = response.i32(request.i32()?).i16(0).i64(self.append(request.blob()?)?);
+                response = if version >= 2 { response.i64(-1) } else { response };
+                response = if version >= 5 { response.i64(0) } else { response };
             }
         }
-        let answer = if version >= 1 { answer.i32(0) } else { answer };
-        Ok((acks != 0).then(|| answer.frame()))
+        let response = if version >= 1 { response.i32(0) } else { response };
+        Ok((acks != 0).then(|| response.frame()))
     }
 
     /// Checks the CRC, as any broker must, and writes the batch to the page cache.
@@ -106,11 +112,11 @@ impl Broker {
     }
 }
 
-fn api_versions(answer: Writer, version: i16) -> Vec<u8> {
+fn api_versions(response: Writer, version: i16) -> Vec<u8> {
     let error = if version == 0 { 0 } else { UNSUPPORTED_VERSION };
-    let answer = answer.i16(error).i32(VERSIONS.len() as i32);
+    let response = response.i16(error).i32(VERSIONS.len() as i32);
     VERSIONS
         .iter()
-        .fold(answer, |answer, &(key, min, max)| answer.i16(key).i16(min).i16(max))
+        .fold(response, |response, &(key, min, max)| response.i16(key).i16(min).i16(max))
         .frame()
 }

@@ -39,7 +39,7 @@ impl<'a> Reader<'a> {
 pub(crate) struct Writer(Vec<u8>);
 
 impl Writer {
-    pub(crate) fn answering(correlation_id: i32) -> Self {
+    pub(crate) fn for_response(correlation_id: i32) -> Self {
         Self(vec![0; 4]).i32(correlation_id)
     }
 

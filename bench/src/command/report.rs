@@ -27,10 +27,10 @@ impl Report {
             Failure::usage(what).advise("`sapwood bench produce --json FILE` writes one")
         })?;
         let page = Page::of(&result);
-        match self.output.extension().and_then(|ending| ending.to_str()) {
+        match self.output.extension().and_then(|extension| extension.to_str()) {
             Some("html" | "htm") => save(out, &self.output, &html(&page)),
             Some("md") => save(out, &self.output, &markdown(&page)),
-            Some("svg") => self.write_drawings(out, &page),
+            Some("svg") => self.write_charts(out, &page),
             _ => Err(Failure::usage(format!(
                 "{}: unknown report format; use .html, .md or .svg",
                 self.output.display()
@@ -39,7 +39,7 @@ impl Report {
     }
 
     /// Writes each chart to its own file: `run.svg` becomes `run-1.svg`, `run-2.svg` and so on.
-    fn write_drawings(&self, out: &mut (dyn Write + Send), page: &Page) -> Result<(), Failure> {
+    fn write_charts(&self, out: &mut (dyn Write + Send), page: &Page) -> Result<(), Failure> {
         let stem = self.output.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         for (number, chart) in (1..).zip(page.sides().flat_map(|side| &side.charts)) {
             let path = self.output.with_file_name(format!("{stem}-{number}.svg"));

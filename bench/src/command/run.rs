@@ -218,10 +218,10 @@ fn find(workload: &Path, file: &str) -> Option<PathBuf> {
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
-    let why = |error: std::io::Error| {
+    let read_error = |error: std::io::Error| {
         Failure::usage(format!("cannot read {}", path.display())).because(error.to_string())
     };
-    std::fs::read_to_string(path).map_err(why)
+    std::fs::read_to_string(path).map_err(read_error)
 }
 
 fn invalid_file(path: &Path, InvalidFile(what): InvalidFile) -> Failure {

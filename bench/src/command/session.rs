@@ -36,12 +36,12 @@ impl Session {
         // If no broker is there at all, fail at once.
         cluster.any().await?;
         let view = cluster.retrying(|| cluster.refresh(TopicSelection::Brokers)).await?;
-        let reach = async |broker: &Broker| {
+        let connect = async |broker: &Broker| {
             let connection = cluster.node(broker.id, ConnectionType::Ordinary);
             tokio::time::timeout(CONNECT_TIMEOUT, connection).await.ok()?.ok()?;
             Some(broker.address.clone())
         };
-        let reachable = join_all(view.brokers.values().map(reach)).await;
+        let reachable = join_all(view.brokers.values().map(connect)).await;
         let reachable = reachable.into_iter().flatten().collect();
         Ok(Self { cluster, signals, local_brokers: LocalBrokers::of(&view), reachable })
     }

@@ -2,8 +2,8 @@
 //! writers.
 //!
 //! ```text
-//!  before ──warm-up over──► building ──far enough behind──► draining ──caught up──► level ──held long enough──► over
-//!              (pause)                     (resume)                                           (halt writers)
+//!  before ──warm-up over──► building ──far enough behind──► draining ──lag small──► caught up ──steady long enough──► over
+//!              (pause)                     (resume)                                                 (halt writers)
 //! ```
 //!
 //! The run is abandoned if the backlog does not grow or shrink as planned, which happens if the
@@ -52,18 +52,18 @@ enum Phase {
 pub(super) struct BacklogPhases {
     backlog: Backlog,
     begins: Duration,
-    holds: Duration,
+    steady_duration: Duration,
     phase: Phase,
     /// The best progress so far in this phase, and the time when it was reached.
-    furthest: (u64, Duration),
+    best_progress: (u64, Duration),
 }
 
 impl BacklogPhases {
     /// Creates a backlog that starts to grow at `begins`. Once it is drained, the run continues for
-    /// the duration `holds`.
-    pub(super) fn new(backlog: Backlog, begins: Duration, holds: Duration) -> Self {
-        let furthest = (0, Duration::ZERO);
-        Self { backlog, begins, holds, phase: Phase::Before, furthest }
+    /// the duration `steady_duration`.
+    pub(super) fn new(backlog: Backlog, begins: Duration, steady_duration: Duration) -> Self {
+        let best_progress = (0, Duration::ZERO);
+        Self { backlog, begins, steady_duration, phase: Phase::Before, best_progress }
     }
 
     /// Updates the phase according to the readers' lag, and returns the resulting instruction.
@@ -76,12 +76,14 @@ impl BacklogPhases {
                 self.phase = Phase::CaughtUp(now);
                 return None;
             }
-            Phase::CaughtUp(since) if now >= since + self.holds => (Phase::Over, Action::Halt),
+            Phase::CaughtUp(since) if now >= since + self.steady_duration => {
+                (Phase::Over, Action::Halt)
+            }
             _ if is_stalled => (Phase::Over, Action::GiveUp),
             _ => return None,
         };
         self.phase = phase;
-        self.furthest = (0, now);
+        self.best_progress = (0, now);
         Some(action)
     }
 
@@ -92,10 +94,10 @@ impl BacklogPhases {
             Phase::Draining => u64::MAX - lag.records,
             Phase::Before | Phase::CaughtUp(_) | Phase::Over => return false,
         };
-        if progress > self.furthest.0 {
-            self.furthest = (progress, now);
+        if progress > self.best_progress.0 {
+            self.best_progress = (progress, now);
         }
-        now >= self.furthest.1 + STALL_TIMEOUT
+        now >= self.best_progress.1 + STALL_TIMEOUT
     }
 }
 

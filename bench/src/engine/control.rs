@@ -31,7 +31,7 @@ pub(super) struct Start {
 
 impl RunControl {
     /// Starts the run in all threads.
-    pub(super) fn go(&self) {
+    pub(super) fn signal_start(&self) {
         let _ = self.start.set(Start { at: clock::now(), wall_ms: clock::wall_ms() });
     }
 
@@ -48,13 +48,13 @@ impl RunControl {
 
 /// Stops the threads of a run when it is dropped, including those that still wait for the start.
 #[derive(Debug)]
-pub(super) struct Halt<'a>(pub(super) &'a RunControl);
+pub(super) struct StopOnDrop<'a>(pub(super) &'a RunControl);
 
-impl Drop for Halt<'_> {
+impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.readers.raise();
         self.0.writers.raise();
-        self.0.go();
+        self.0.signal_start();
     }
 }
 

@@ -94,18 +94,18 @@ impl Driver {
     /// it, or the producer can no longer write.
     fn write(&self, start: Start, slot: &mut ProducerSlot, due: Duration, now: Duration) -> bool {
         if let Some(transactions) = &mut slot.transactions
-            && let Err(error) = transactions.enter(&slot.producer, now)
+            && let Err(error) = transactions.add_record(&slot.producer, now)
         {
             self.recorder.record(|stats| stats.failed(&name(&error), 1));
             return false;
         }
         let user_data = slot.make(start, due, now);
         self.recorder.posted.fetch_add(1, Ordering::Relaxed);
-        let taken = match slot.producer.try_post(&slot.record, user_data, start.at(now)) {
+        let accepted = match slot.producer.try_post(&slot.record, user_data, start.at(now)) {
             Ok(false) => self.wait_for_buffer(slot, user_data),
-            taken => taken,
+            accepted => accepted,
         };
-        match taken {
+        match accepted {
             Ok(true) => true,
             Ok(false) => {
                 slot.withdraw();
@@ -226,7 +226,7 @@ impl ProducerSlot {
     fn withdraw(&mut self) {
         self.next -= 1;
         if let Some(transactions) = &mut self.transactions {
-            transactions.leave();
+            transactions.remove_last_record();
         }
     }
 
@@ -285,7 +285,7 @@ mod tests {
     async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
         let control = Arc::new(RunControl::default());
         let recorder = Arc::<Recorder>::default();
-        control.go();
+        control.signal_start();
         control.writers.raise();
         tokio::time::sleep(Duration::from_millis(1)).await;
         let driver = Driver {

@@ -43,7 +43,7 @@ use crate::machine::LocalBrokers;
 use crate::measure::{Interval, Total};
 use crate::result::Row;
 use crate::verify::IntegrityReport;
-use control::{Halt, RunControl};
+use control::{RunControl, StopOnDrop};
 use monitor::RunMonitor;
 use reader_pool::ReaderPool;
 
@@ -85,7 +85,7 @@ pub struct Outcome {
     pub end: End,
     /// True if the run is an open loop: records follow a fixed schedule, and latency is measured
     /// from their scheduled send times.
-    pub is_open: bool,
+    pub is_open_loop: bool,
     /// The intervals after the warm-up.
     pub rows: Vec<Row>,
     /// The total of these intervals.
@@ -109,7 +109,7 @@ pub async fn run(
     observer: &mut dyn Observer,
 ) -> Result<Outcome, Failure> {
     let control = Arc::new(RunControl::default());
-    let _halt = Halt(&control);
+    let _stop_on_drop = StopOnDrop(&control);
     let (readers_work, readers_done) = mpsc::channel(1);
     let (writers_work, writers_done) = mpsc::channel(1);
     let reader_pool = match &plan.reading {
@@ -128,8 +128,8 @@ pub async fn run(
         }
     };
     let mut monitor = RunMonitor::new(plan, &control, brokers, writers, reader_pool);
-    control.go();
-    let end = monitor.follow(writers_done, readers_done, signals, observer).await?;
+    control.signal_start();
+    let end = monitor.run(writers_done, readers_done, signals, observer).await?;
     Ok(monitor.outcome(end))
 }
 

@@ -44,7 +44,7 @@ pub(super) struct RunMonitor<'a> {
     aborted: Volume,
     read: Volume,
     /// The time since which readers have been waiting without receiving any records.
-    silent_since: Duration,
+    idle_since: Duration,
     is_interrupted: bool,
 }
 
@@ -57,14 +57,16 @@ impl<'a> RunMonitor<'a> {
         reader_pool: ReaderPool,
     ) -> Self {
         let used = (Usage::of("self").unwrap_or_default(), brokers.usage());
-        let holds = plan.duration.unwrap_or_default();
+        let steady_duration = plan.duration.unwrap_or_default();
         Self {
             plan,
             control: Arc::clone(control),
             brokers: brokers.clone(),
             writers,
             reader_pool,
-            phases: plan.backlog.map(|backlog| BacklogPhases::new(backlog, plan.warmup, holds)),
+            phases: plan
+                .backlog
+                .map(|backlog| BacklogPhases::new(backlog, plan.warmup, steady_duration)),
             current: Interval::after(Duration::ZERO, !plan.warmup.is_zero()),
             used,
             rows: Vec::new(),
@@ -73,14 +75,14 @@ impl<'a> RunMonitor<'a> {
             written: Volume::default(),
             aborted: Volume::default(),
             read: Volume::default(),
-            silent_since: Duration::ZERO,
+            idle_since: Duration::ZERO,
             is_interrupted: false,
         }
     }
 
     /// Monitors the run until it ends. The `writers` and `readers` channels each close when all
     /// shards of that kind have finished.
-    pub(super) async fn follow(
+    pub(super) async fn run(
         &mut self,
         mut writers: mpsc::Receiver<()>,
         mut readers: mpsc::Receiver<()>,
@@ -157,7 +159,7 @@ impl<'a> RunMonitor<'a> {
         }
         let mut began = self.current.began();
         if let Some(reading) = stats.reading {
-            self.silent_since = reading.ended;
+            self.idle_since = reading.ended;
             if self.only_reads() && self.read.records == 0 {
                 // The time to join a group should not be measured.
                 began = began.max(reading.began);
@@ -226,7 +228,7 @@ impl<'a> RunMonitor<'a> {
         }
         if !is_written {
             // The records that readers are waiting for may not have been written yet.
-            self.silent_since = now;
+            self.idle_since = now;
         } else if !self.control.readers.is_raised() {
             self.decide_for_readers(now, lag);
         }
@@ -236,17 +238,17 @@ impl<'a> RunMonitor<'a> {
     fn decide_for_readers(&mut self, now: Duration, lag: Lag) {
         let Some(reading) = &self.plan.reading else { return };
         let is_enough = if self.only_reads() {
-            let is_counted = reading.count.is_some_and(|count| self.read.records >= count);
-            let is_late = self.plan.end().is_some_and(|end| now >= end);
-            self.is_interrupted || is_counted || is_late
+            let is_count_reached = reading.count.is_some_and(|count| self.read.records >= count);
+            let is_past_end = self.plan.end().is_some_and(|end| now >= end);
+            self.is_interrupted || is_count_reached || is_past_end
         } else {
             lag.records == 0
         };
-        let is_silent = now.saturating_sub(self.silent_since) >= reading.idle_timeout;
-        if is_enough || is_silent {
+        let is_idle = now.saturating_sub(self.idle_since) >= reading.idle_timeout;
+        if is_enough || is_idle {
             self.control.readers.raise();
         }
-        if !is_enough && is_silent {
+        if !is_enough && is_idle {
             self.report_unread();
         }
     }
@@ -270,7 +272,7 @@ impl<'a> RunMonitor<'a> {
     ) -> Result<(), Failure> {
         if self.only_reads() && !self.current.is_warmup {
             // The idle time after the last read belongs to the next interval, if there is one.
-            self.current.set_period(self.current.began(), self.silent_since);
+            self.current.set_period(self.current.began(), self.idle_since);
         }
         let is_warmup = self.current.ended < self.plan.warmup;
         let next = Interval::after(self.current.ended, is_warmup);
@@ -306,10 +308,10 @@ impl<'a> RunMonitor<'a> {
                 self.writers.into_iter().flat_map(writer::Running::join).collect();
             (integrity, gaps) = self.reader_pool.verify(self.plan, &written);
         }
-        let is_open = self.plan.is_open();
+        let is_open_loop = self.plan.is_open_loop();
         let names = self.plan.phases.iter().map(|phase| phase.name.clone());
         let phases = names.zip(self.of_phases).collect();
-        Outcome { end, is_open, rows: self.rows, total: self.total, phases, integrity, gaps }
+        Outcome { end, is_open_loop, rows: self.rows, total: self.total, phases, integrity, gaps }
     }
 }
 

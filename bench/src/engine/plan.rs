@@ -164,7 +164,7 @@ impl Plan {
 
     /// Returns whether the run is an open loop: records follow a fixed schedule, and latency is
     /// measured from their scheduled send times.
-    pub fn is_open(&self) -> bool {
+    pub fn is_open_loop(&self) -> bool {
         self.writing.as_ref().is_some_and(|writing| matches!(writing.rate, Rate::PerSecond(_)))
     }
 }

@@ -48,7 +48,7 @@ impl RecordContext {
 pub(super) struct DeliveryTracker {
     pub(super) control: Arc<RunControl>,
     pub(super) recorder: Arc<Recorder>,
-    pub(super) is_open: bool,
+    pub(super) is_open_loop: bool,
     /// The numbers of the acknowledged records, if they are needed.
     pub(super) written: Option<Mutex<NumberSet>>,
     /// The records acknowledged in the open transaction, if the producer uses transactions.
@@ -86,7 +86,7 @@ impl BatchListener for DeliveryTracker {
                     .record(|stats| stats.failed(&name(error), batch.user_data.len() as u64));
                 return;
             }
-            Ok(_) if self.is_open => self.recorder.record(|stats| {
+            Ok(_) if self.is_open_loop => self.recorder.record(|stats| {
                 for RecordContext { due, delay, bytes, .. } in contexts.clone() {
                     stats.wrote(bytes.into(), now.saturating_sub(due), delay);
                 }

@@ -70,7 +70,7 @@ impl Transactions {
     }
 
     /// Adds the next record to the open transaction. If none is open, begins one at time `now`.
-    pub(super) fn enter(&mut self, producer: &Producer, now: Duration) -> Result<(), Error> {
+    pub(super) fn add_record(&mut self, producer: &Producer, now: Duration) -> Result<(), Error> {
         if self.open.is_none() {
             producer.begin_transaction()?;
             self.open = Some(Open { began: now, records: 0, has_failed: false });
@@ -82,7 +82,7 @@ impl Transactions {
     }
 
     /// Removes the last record, which was not accepted.
-    pub(super) fn leave(&mut self) {
+    pub(super) fn remove_last_record(&mut self) {
         for open in self.open.iter_mut() {
             open.records -= 1;
         }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  driver thread                          I/O thread (a runtime of its own)
-//!  wait until due ─► make ─► try_post ─►  queues ─► sockets ─► watch ─► recorder
+//!  wait until due ─► make ─► try_post ─►  queues ─► sockets ─► tracker ─► recorder
 //! ```
 //!
 //! The driver is a thread rather than a task for two reasons. First, Tokio's timer is only accurate
@@ -74,9 +74,9 @@ pub(super) fn shards(
     writing: &Writing,
     control: &Arc<RunControl>,
 ) -> Vec<WriterShard> {
-    let of_each = writing.producers.max(1);
-    let topics = (0..of_each).flat_map(|_| plan.topics.iter().cloned());
-    let share = ProducerShare::of_all((of_each * plan.topics.len()) as u32);
+    let producers_per_topic = writing.producers.max(1);
+    let topics = (0..producers_per_topic).flat_map(|_| plan.topics.iter().cloned());
+    let share = ProducerShare::of_all((producers_per_topic * plan.topics.len()) as u32);
     let producers: Vec<(ProducerShare, TopicName)> = share.zip(topics).collect();
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
     let shards = match writing.transaction_length {
@@ -153,7 +153,7 @@ impl WriterShard {
             end: self.end,
             runtime: Handle::current(),
         };
-        let (finished, at_the_end) = oneshot::channel();
+        let (finished, finished_slots) = oneshot::channel();
         let thread = Builder::new().name("bench-driver".into()).spawn(move || {
             let _ = finished.send(driver.run());
         });
@@ -164,7 +164,7 @@ impl WriterShard {
         let _ = ready.send(started);
         let mut written = Vec::new();
         let producer_key = |producer| ProducerKey { run: self.run, producer };
-        for slot in at_the_end.await.unwrap_or_default() {
+        for slot in finished_slots.await.unwrap_or_default() {
             if let Some(transactions) = &slot.transactions {
                 written.push((producer_key(slot.share.producer), transactions.written()));
             }
@@ -190,7 +190,7 @@ impl WriterShard {
             let tracker = Arc::new(DeliveryTracker {
                 control: Arc::clone(&self.control),
                 recorder: Arc::clone(&self.recorder),
-                is_open: self.schedule != SendSchedule::Closed,
+                is_open_loop: self.schedule != SendSchedule::Closed,
                 written: (self.writing.is_tagged && length.is_none()).then(Mutex::default),
                 in_transaction: length.map(|_| Mutex::default()),
             });

@@ -35,8 +35,8 @@ impl BrokerProcess {
         })?;
         // A wildcard socket matches any address above, so check that the address belongs to this
         // machine.
-        let is_here = wanted.iter().any(|ip| std::net::UdpSocket::bind((*ip, 0)).is_ok());
-        let pid = is_here.then(|| holder(inode)).flatten()?;
+        let is_local = wanted.iter().any(|ip| std::net::UdpSocket::bind((*ip, 0)).is_ok());
+        let pid = is_local.then(|| socket_owner(inode)).flatten()?;
         let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
         Some(Self { pid, name: name.trim().to_owned() })
     }
@@ -77,7 +77,7 @@ fn address(text: &str) -> Option<SocketAddr> {
 }
 
 /// Returns the process that owns the socket with this inode.
-fn holder(inode: u64) -> Option<u32> {
+fn socket_owner(inode: u64) -> Option<u32> {
     let wanted = format!("socket:[{inode}]");
     let holds = |pid: &u32| {
         let Ok(descriptors) = fs::read_dir(format!("/proc/{pid}/fd")) else { return false };

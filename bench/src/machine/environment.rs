@@ -137,6 +137,6 @@ async fn non_default_configs(admin: &Admin, resource: Resource) -> BTreeMap<Stri
 fn log_dir_file_system(broker: &BrokerProcess, log_dirs: Option<&String>) -> Option<String> {
     let mounts = std::fs::read_to_string(format!("/proc/{}/mounts", broker.pid)).ok()?;
     let first = log_dirs?.split(',').next()?.trim();
-    let home = std::fs::read_link(format!("/proc/{}/cwd", broker.pid)).ok()?;
-    file_system(&mounts, &Path::new(&home).join(first))
+    let working_dir = std::fs::read_link(format!("/proc/{}/cwd", broker.pid)).ok()?;
+    file_system(&mounts, &Path::new(&working_dir).join(first))
 }

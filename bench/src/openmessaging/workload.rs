@@ -137,38 +137,38 @@ impl OmbWorkload {
     }
 
     fn check(&self) -> Result<(), InvalidFile> {
-        let wrong = |what: &str| Err(InvalidFile(what.into()));
+        let invalid = |what: &str| Err(InvalidFile(what.into()));
         if self.topics == 0 || self.partitions_per_topic < 1 {
-            return wrong("topics and partitionsPerTopic must be at least 1");
+            return invalid("topics and partitionsPerTopic must be at least 1");
         }
         if self.producers_per_topic == 0 {
-            return wrong("producersPerTopic must be at least 1");
+            return invalid("producersPerTopic must be at least 1");
         }
         if self.message_size == 0 && self.payload_file.is_none() {
-            return wrong("messageSize is missing");
+            return invalid("messageSize is missing");
         }
         if self.consumer_backlog_size_gb > 0.0 && !self.is_read() {
-            return wrong(
+            return invalid(
                 "consumerBacklogSizeGB needs subscriptionsPerTopic and consumerPerSubscription",
             );
         }
         if self.consumer_backlog_size_gb > 0.0 && self.producer_rate == 0.0 {
-            return wrong("consumerBacklogSizeGB needs a producerRate");
+            return invalid("consumerBacklogSizeGB needs a producerRate");
         }
         if !self.phases.is_empty() && self.consumer_backlog_size_gb > 0.0 {
-            return wrong(
+            return invalid(
                 "phases and consumerBacklogSizeGB cannot be combined: use a phase with pausesConsumers for a backlog",
             );
         }
         phases::check(&self.phases, self.producer_rate)?;
         if !(0.0..=1.0).contains(&self.random_bytes_ratio) {
-            return wrong("randomBytesRatio must be between 0 and 1");
+            return invalid("randomBytesRatio must be between 0 and 1");
         }
         let minutes = [self.test_duration_minutes, self.warmup_duration_minutes];
         if minutes.iter().all(|minutes| (0.0..1e6).contains(minutes)) {
             Ok(())
         } else {
-            wrong("durations must be 0 minutes or more")
+            invalid("durations must be 0 minutes or more")
         }
     }
 
@@ -263,11 +263,11 @@ testDurationMinutes: 15
             ("away".into(), 3000.0, 3000.0, true),
         ];
         assert_eq!(actual.collect::<Vec<_>>(), expected);
-        for wrong in
+        for invalid in
             ["{ producerRate: 5 }", "{ durationMinutes: 1, producerRate: 0 }", "{ rate: 1 }"]
         {
-            let file = format!("{FILE}phases:\n  - {wrong}\n");
-            assert!(OmbWorkload::read(&file, &[]).is_err(), "{wrong}");
+            let file = format!("{FILE}phases:\n  - {invalid}\n");
+            assert!(OmbWorkload::read(&file, &[]).is_err(), "{invalid}");
         }
     }
 

@@ -50,12 +50,12 @@ fn side(page: &Page, is_named: bool) -> String {
     let style = if assessment.is_some() { "banner degraded" } else { "quiet" };
     let notes = page.notes.iter().map(|note| format!("<p class=\"{style}\">{}</p>", escaped(note)));
     let parts = [
-        name + &list("tiles", page.leading.iter().cloned()),
+        name + &list("tiles", page.key_figures.iter().cloned()),
         String::from_iter(notes) + &assessment.map(findings).unwrap_or_default(),
         assessment.map(|assessment| steps(&assessment.steps)).unwrap_or_default(),
         charts(page),
-        folded("All figures", &list("facts", figures))
-            + &folded("Environment", &list("facts", page.environment.iter().cloned())),
+        collapsible("All figures", &list("facts", figures))
+            + &collapsible("Environment", &list("facts", page.environment.iter().cloned())),
     ];
     let parts = String::from_iter(parts.map(|part| format!("<div>{part}</div>\n")));
     format!("<section>{parts}</section>")
@@ -72,7 +72,7 @@ fn list(class: &str, entries: impl IntoIterator<Item = (impl AsRef<str>, String)
     out + "</dl>"
 }
 
-fn folded(summary: &str, content: &str) -> String {
+fn collapsible(summary: &str, content: &str) -> String {
     format!("<details><summary>{summary}</summary>{content}</details>")
 }
 
@@ -129,7 +129,7 @@ fn charts(page: &Page) -> String {
             "<figure class=\"chart\"><figcaption><strong>{title} <small>{unit}</small></strong>\
              </figcaption>{}{}</figure>",
             svg(chart, false),
-            folded("Data table", &table(chart))
+            collapsible("Data table", &table(chart))
         );
     }
     out + "</div>"

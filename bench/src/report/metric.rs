@@ -85,8 +85,8 @@ fn errors(result: &StoredResult) -> Option<f64> {
 
 fn cpu(result: &StoredResult, pointer: &str) -> Option<f64> {
     let seconds = result.at(pointer)?.as_f64()?;
-    let moved = result.number("records")? + result.number("recordsRead")?;
-    (moved > 0.0).then(|| seconds * 1e6 / moved)
+    let transferred = result.number("records")? + result.number("recordsRead")?;
+    (transferred > 0.0).then(|| seconds * 1e6 / transferred)
 }
 
 impl Metric {

@@ -17,7 +17,7 @@ pub struct Page {
     /// The summary. If there is a second cluster, it compares the two.
     pub headline: Headline,
     /// The few figures that matter most: name and value.
-    pub leading: Vec<(&'static str, String)>,
+    pub key_figures: Vec<(&'static str, String)>,
     /// The assessment, if the result is that of `sapwood bench` without a command. The figures and
     /// charts then show its last run.
     pub assessment: Option<Assessment>,
@@ -53,7 +53,7 @@ impl Page {
                 .as_ref()
                 .map_or_else(|| title(result), |assessment| assessment.cluster.clone()),
             headline,
-            leading: leading(result, assessment.as_ref()),
+            key_figures: key_figures(result, assessment.as_ref()),
             figures: figures.collect(),
             notes: assessment
                 .as_ref()
@@ -101,7 +101,10 @@ fn headline(result: &StoredResult) -> Headline {
     Headline { tone, text: rate + ending }
 }
 
-fn leading(result: &StoredResult, assessment: Option<&Assessment>) -> Vec<(&'static str, String)> {
+fn key_figures(
+    result: &StoredResult,
+    assessment: Option<&Assessment>,
+) -> Vec<(&'static str, String)> {
     let time = |name: &str| figure(result, name).map(wording::time);
     let bandwidth = |rate: f64| Some(size((rate * result.number("messageSize")?) as u64) + "/s");
     let all = match assessment {

@@ -31,10 +31,10 @@ pub(super) fn escaped(text: &str) -> String {
 /// needs.
 pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
-    let up = Scale::from_zero(points);
+    let y_axis = Scale::from_zero(points);
     let x_axis = Scale::exact(chart.positions.iter().copied());
     let x = |number| LEFT + x_axis.position(number) * (WIDTH - LEFT - RIGHT);
-    let y = |number| HEIGHT - BOTTOM - up.position(number) * (HEIGHT - TOP - BOTTOM);
+    let y = |number| HEIGHT - BOTTOM - y_axis.position(number) * (HEIGHT - TOP - BOTTOM);
     let mut out = String::new();
     let (namespace, style) = if is_standalone {
         (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>"))
@@ -48,7 +48,7 @@ pub fn svg(chart: &Chart, is_standalone: bool) -> String {
         "<svg{namespace} viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}, {unit}\">{style}\
          <title>{title}, {unit}</title>"
     );
-    for tick in up.ticks() {
+    for tick in y_axis.ticks() {
         let at = y(tick);
         let text = label(tick);
         let right = WIDTH - RIGHT;

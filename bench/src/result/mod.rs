@@ -68,7 +68,7 @@ const KINDS: [Kind; 5] = [
 /// Returns the service times. In a closed loop, they equal the response times, so only the response
 /// times are stored.
 fn service(run: &Outcome) -> &Latencies {
-    if run.is_open { &run.total.stats.service } else { &run.total.stats.response }
+    if run.is_open_loop { &run.total.stats.service } else { &run.total.stats.response }
 }
 
 /// The description of a run, for the beginning of its result.
@@ -102,7 +102,7 @@ pub fn document(run_info: &RunInfo, outcome: &Outcome, environment: &Environment
     all.extend(summary(outcome));
     all.extend(series(&outcome.rows));
     for kind in &KINDS {
-        all.extend(times(kind, outcome));
+        all.extend(latency_fields(kind, outcome));
     }
     all.insert("env".into(), serde_json::to_value(environment).unwrap_or_default());
     Value::Object(all)
@@ -115,7 +115,7 @@ fn summary(outcome: &Outcome) -> Map<String, Value> {
     let mut put = |name: &str, value: Value| {
         all.insert(name.into(), value);
     };
-    put("loop", if outcome.is_open { "open" } else { "closed" }.into());
+    put("loop", if outcome.is_open_loop { "open" } else { "closed" }.into());
     put("interrupted", (outcome.end != crate::engine::End::Done).into());
     put("seconds", number(total.took.as_secs_f64()));
     put("records", stats.written.records.into());
@@ -187,7 +187,7 @@ fn series(rows: &[Row]) -> Map<String, Value> {
     picks.into_iter().map(array).collect()
 }
 
-fn times(kind: &Kind, outcome: &Outcome) -> Map<String, Value> {
+fn latency_fields(kind: &Kind, outcome: &Outcome) -> Map<String, Value> {
     let mut all = Map::new();
     let name = kind.name;
     let scaled = |ms: f64| ms * kind.per_ms;

@@ -22,13 +22,14 @@ impl StoredResult {
     /// # Errors
     /// If the file cannot be read, is not JSON, or is not a benchmark result.
     pub fn read(path: &Path) -> Result<Self, String> {
-        let wrong = |cause: String| format!("{}: {cause}", path.display());
-        let text = fs::read(path).map_err(|error| wrong(error.to_string()))?;
-        let all: Value = serde_json::from_slice(&text).map_err(|error| wrong(error.to_string()))?;
+        let invalid = |cause: String| format!("{}: {cause}", path.display());
+        let text = fs::read(path).map_err(|error| invalid(error.to_string()))?;
+        let all: Value =
+            serde_json::from_slice(&text).map_err(|error| invalid(error.to_string()))?;
         if all.get("publishRate").is_some_and(Value::is_array) {
             Ok(Self { all })
         } else {
-            Err(wrong("it has no publishRate, so it is not a benchmark result".into()))
+            Err(invalid("it has no publishRate, so it is not a benchmark result".into()))
         }
     }
 

@@ -22,7 +22,7 @@ pub(crate) fn outcome() -> Outcome {
     }
     Outcome {
         end: End::Done,
-        is_open: true,
+        is_open_loop: true,
         rows,
         total,
         phases: Vec::new(),

@@ -28,7 +28,7 @@ struct TimedSegment {
     before: f64,
     from: f64,
     /// The increase of the rate per second.
-    growth: f64,
+    slope: f64,
 }
 
 impl RateProfile {
@@ -42,12 +42,12 @@ impl RateProfile {
             segments.iter().filter(|one| !one.duration.is_zero())
         {
             let seconds = duration.as_secs_f64();
-            timed.push(TimedSegment { begins, before, from: *from, growth: (to - from) / seconds });
+            timed.push(TimedSegment { begins, before, from: *from, slope: (to - from) / seconds });
             begins += seconds;
             before += (from + to) / 2.0 * seconds;
             last = *to;
         }
-        timed.push(TimedSegment { begins, before, from: last, growth: 0.0 });
+        timed.push(TimedSegment { begins, before, from: last, slope: 0.0 });
         Self { segments: timed.into() }
     }
 
@@ -57,9 +57,9 @@ impl RateProfile {
         let next = self.segments.partition_point(|segment| segment.before <= number);
         let segment = self.segments[next.saturating_sub(1)];
         let more = number - segment.before;
-        // Solve `from · t + growth · t² / 2 = more` for `t`, using a form of the quadratic formula
-        // that also works if `growth` is 0.
-        let square = segment.from * segment.from + 2.0 * segment.growth * more;
+        // Solve `from · t + slope · t² / 2 = more` for `t`, using a form of the quadratic formula
+        // that also works if `slope` is 0.
+        let square = segment.from * segment.from + 2.0 * segment.slope * more;
         let after = 2.0 * more / (segment.from + square.max(0.0).sqrt());
         Duration::from_secs_f64(segment.begins + after)
     }

@@ -93,7 +93,7 @@ impl Screen<'_> {
     }
 
     fn latencies(&self) -> Vec<String> {
-        if self.halves().next().is_none() {
+        if self.half_rate_results().next().is_none() {
             return Vec::new();
         }
         let width = (self.column / 4).min(9);
@@ -116,8 +116,9 @@ impl Screen<'_> {
     fn histogram(&self) -> Vec<String> {
         let share =
             |half: &AtHalf, bucket: usize| half.histogram.get(bucket).copied().unwrap_or(0.0);
-        let is_shown =
-            |bucket: &usize| self.halves().any(|at_half| share(at_half, *bucket) >= BUCKET_MIN);
+        let is_shown = |bucket: &usize| {
+            self.half_rate_results().any(|at_half| share(at_half, *bucket) >= BUCKET_MIN)
+        };
         let shown = Vec::from_iter((0..AtHalf::BOUNDS_MS.len()).filter(is_shown));
         let (Some(first), Some(last)) = (shown.first(), shown.last()) else { return Vec::new() };
         let longest = self.column.saturating_sub(5).min(40) as f64;
@@ -165,7 +166,7 @@ impl Screen<'_> {
         text.lines().map(|line| paint(Tone::Warning, line)).collect()
     }
 
-    fn halves(&self) -> impl Iterator<Item = &AtHalf> {
+    fn half_rate_results(&self) -> impl Iterator<Item = &AtHalf> {
         self.assessments.iter().filter_map(|assessment| assessment.at_half.as_ref())
     }
 
@@ -194,10 +195,10 @@ impl Screen<'_> {
 
     /// Wraps a list only after its commas.
     fn listed(&self, list: &str) -> Vec<String> {
-        const GLUE: &str = "\u{a0}";
-        let items = Vec::from_iter(list.split(", ").map(|item| item.replace(' ', GLUE)));
+        const NO_BREAK_SPACE: &str = "\u{a0}";
+        let items = Vec::from_iter(list.split(", ").map(|item| item.replace(' ', NO_BREAK_SPACE)));
         let lines = self.wrapped(&items.join(", "));
-        lines.iter().map(|line| paint(Tone::Dim, &line.replace(GLUE, " "))).collect()
+        lines.iter().map(|line| paint(Tone::Dim, &line.replace(NO_BREAK_SPACE, " "))).collect()
     }
 
     fn toned(&self, tone: Tone, text: &str) -> Vec<String> {

@@ -28,7 +28,7 @@ impl Files {
         let mut files = Self::default();
         if let Some(path) = log {
             let mut file = BufWriter::new(create(path)?);
-            write_head(&mut file).map_err(|error| write_error(&error))?;
+            write_header(&mut file).map_err(|error| write_error(&error))?;
             files.log = Some(file);
         }
         if let Some(path) = csv {
@@ -91,7 +91,7 @@ fn write_error(error: &dyn std::error::Error) -> Failure {
 /// plotter shows milliseconds.
 const PER_MS: f64 = 1000.0;
 
-fn write_head(file: &mut impl Write) -> std::io::Result<()> {
+fn write_header(file: &mut impl Write) -> std::io::Result<()> {
     let mut serializer = V2DeflateSerializer::new();
     let wall = Duration::from_millis(u64::try_from(clock::wall_ms()).unwrap_or(0));
     let started = SystemTime::UNIX_EPOCH + wall;
@@ -176,12 +176,12 @@ fn cells(interval: &Interval) -> Vec<String> {
     ];
     let Stats { response, service, delay, end_to_end, transaction, .. } = stats;
     for times in [response, service, delay, end_to_end, transaction] {
-        all.extend(times_cells(times));
+        all.extend(latency_cells(times));
     }
     all
 }
 
-fn times_cells(times: &Latencies) -> Vec<String> {
+fn latency_cells(times: &Latencies) -> Vec<String> {
     let LatencySummary { count, mean, quantiles, max } = LatencySummary::of(times);
     let cell = |ms: f64| if count == 0 { String::new() } else { format!("{ms:.3}") };
     std::iter::once(mean).chain(quantiles).chain([max]).map(cell).collect()

@@ -35,7 +35,7 @@ impl Panel {
 
     fn sample(&mut self, interval: &Interval) {
         let now = interval.ended.as_secs_f64();
-        let records = moved(interval).records;
+        let records = transferred(interval).records;
         let (then, before) = self.last;
         // A new interval counts from zero.
         let more = if records >= before { records - before } else { records };
@@ -71,7 +71,7 @@ impl Drop for Panel {
 }
 
 /// Returns the records that the sparkline shows: those written, or those read if none are written.
-fn moved(interval: &Interval) -> Volume {
+fn transferred(interval: &Interval) -> Volume {
     match interval.stats.written.records {
         0 => interval.stats.read,
         _ => interval.stats.written,
@@ -82,7 +82,8 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
     let stats = &interval.stats;
     let seconds = interval.ended.as_secs();
     let note = if interval.is_warmup { "  warm-up" } else { "" };
-    let mut out = format!("{:02}:{:02}  {}{note}\n", seconds / 60, seconds % 60, blocks(history));
+    let mut out =
+        format!("{:02}:{:02}  {}{note}\n", seconds / 60, seconds % 60, sparkline(history));
     let mut line = |name: &str, volume: Volume, times: &Latencies| {
         if volume.records == 0 {
             return;
@@ -107,7 +108,7 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
 }
 
 /// Returns the sparkline: one block character for each update, with a height that shows the rate.
-fn blocks(history: &VecDeque<f64>) -> String {
+fn sparkline(history: &VecDeque<f64>) -> String {
     let most = history.iter().copied().fold(0.0, f64::max).max(f64::MIN_POSITIVE);
     let block = |rate: &f64| {
         let index = (rate / most * (BLOCKS.len() - 1) as f64).round() as usize;

@@ -25,22 +25,22 @@ pub(crate) fn print_summary(
     for line in opening {
         writeln!(out, "{line}")?;
     }
-    print_times(out, outcome)?;
+    print_latencies(out, outcome)?;
     print_phases(out, &outcome.phases)?;
     let total = &outcome.total;
-    let moved = Volume {
+    let transferred = Volume {
         records: total.stats.written.records + total.stats.read.records,
         bytes: total.stats.written.bytes + total.stats.read.bytes,
     };
     writeln!(out)?;
-    writeln!(out, "client  {}", used(total.client, moved))?;
+    writeln!(out, "client  {}", used(total.client, transferred))?;
     if let (Some(usage), [first, others @ ..]) = (total.broker, brokers.processes()) {
         let pids =
             Vec::from_iter(brokers.processes().iter().map(|process| process.pid.to_string()));
         let noun = if others.is_empty() { "process" } else { "processes" };
         let pids = pids.join(", ");
         let name = &first.name;
-        writeln!(out, "broker  {}, {noun} {pids} ({name})", used(usage, moved))?;
+        writeln!(out, "broker  {}, {noun} {pids} ({name})", used(usage, transferred))?;
     }
     print_notes(out, outcome)
 }
@@ -56,9 +56,9 @@ fn readable_lines(outcome: &Outcome) -> Vec<String> {
         let took = wording::time(seconds * 1000.0);
         format!("{verb} {rate} ({bytes}/s): {records} records in {took}")
     };
-    let moved = [("Wrote", stats.written), ("Read ", stats.read)];
+    let transferred = [("Wrote", stats.written), ("Read ", stats.read)];
     let mut lines =
-        Vec::from_iter(moved.into_iter().filter(|entry| entry.1.records > 0).map(rates));
+        Vec::from_iter(transferred.into_iter().filter(|entry| entry.1.records > 0).map(rates));
     if stats.error_count() > 0 {
         lines.push(paint(Tone::Bad, &format!("✗ {} errors", grouped(stats.error_count()))));
     }
@@ -74,7 +74,7 @@ fn readable_lines(outcome: &Outcome) -> Vec<String> {
     lines
 }
 
-fn print_times(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()> {
+fn print_latencies(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()> {
     let stats = &outcome.total.stats;
     let kinds: [(&str, &Latencies); 5] = [
         ("response", &stats.response),
@@ -124,12 +124,12 @@ pub(crate) fn percent(quantile: f64) -> String {
     format!("{}th", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-fn used(usage: Usage, moved: Volume) -> String {
+fn used(usage: Usage, transferred: Volume) -> String {
     let cpu = usage.cpu.as_secs_f64();
     let mut text = format!("{cpu:.2} CPU-s");
-    if moved.bytes > 0 && moved.records > 0 {
-        let per_gigabyte = cpu / (moved.bytes as f64 / 1e9);
-        let per_record = cpu * 1e6 / moved.records as f64;
+    if transferred.bytes > 0 && transferred.records > 0 {
+        let per_gigabyte = cpu / (transferred.bytes as f64 / 1e9);
+        let per_record = cpu * 1e6 / transferred.records as f64;
         text += &format!(", {per_gigabyte:.2} per GB, {per_record:.2} µs per record");
     }
     format!("{text}, {} at peak", size(usage.memory_peak_bytes))
@@ -149,7 +149,7 @@ fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
     for gap in &outcome.gaps {
         writeln!(out, "        missing: {gap}")?;
     }
-    if !outcome.is_open && outcome.total.stats.written.records > 0 {
+    if !outcome.is_open_loop && outcome.total.stats.written.records > 0 {
         writeln!(
             out,
             "closed loop: records are sent as fast as possible, so latencies are mostly the time \

@@ -47,9 +47,9 @@ proptest! {
         prop_assert!(integrity.is_clean());
         prop_assert_eq!(integrity.verified, count);
         // Partitions may be read one after the other, or interleaved.
-        let mut apart = seen;
-        apart.sort_by_key(|(index, _, _)| *index);
-        prop_assert!(verifier(apart).report().is_clean());
+        let mut by_partition = seen;
+        by_partition.sort_by_key(|(index, _, _)| *index);
+        prop_assert!(verifier(by_partition).report().is_clean());
     }
 
     #[test]

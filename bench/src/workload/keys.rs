@@ -66,12 +66,12 @@ impl FromStr for Keys {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || {
+        let invalid = || {
             format!("invalid keys {text:?}; use none, seq, cycle:1000, random:1000 or zipf:1000")
         };
         let count = |text: &str| match text.parse() {
             Ok(Count(count)) if count > 0 => Ok(count),
-            _ => Err(wrong()),
+            _ => Err(invalid()),
         };
         match text.split_once(':') {
             None if text == "none" => Ok(Self::None),
@@ -79,7 +79,7 @@ impl FromStr for Keys {
             Some(("cycle", rest)) => count(rest).map(Self::Cycle),
             Some(("random", rest)) => count(rest).map(Self::Random),
             Some(("zipf", rest)) => count(rest).map(Self::Zipf),
-            _ => Err(wrong()),
+            _ => Err(invalid()),
         }
     }
 }
@@ -118,8 +118,8 @@ mod tests {
 
     #[test]
     fn invalid_keys_are_rejected() {
-        for wrong in ["", "random", "random:0", "zipf:x", "seq:3"] {
-            assert!(wrong.parse::<Keys>().is_err(), "{wrong}");
+        for invalid in ["", "random", "random:0", "zipf:x", "seq:3"] {
+            assert!(invalid.parse::<Keys>().is_err(), "{invalid}");
         }
     }
 }

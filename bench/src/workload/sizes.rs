@@ -118,8 +118,8 @@ mod tests {
 
     #[test]
     fn invalid_sizes_are_rejected() {
-        for wrong in ["", "10:5", "a", "zipf:", ":5"] {
-            assert!(wrong.parse::<Sizes>().is_err(), "{wrong}");
+        for invalid in ["", "10:5", "a", "zipf:", ":5"] {
+            assert!(invalid.parse::<Sizes>().is_err(), "{invalid}");
         }
     }
 }

@@ -91,7 +91,7 @@ fn suggestion(target: Target, key: &str) -> String {
 /// Checks that `key` may be set to `value` for `target`.
 pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
     let row = row(target, key)?;
-    check_place(target, row)?;
+    check_update_mode(target, row)?;
     row.accepts(value).map_err(|why| AlterError::Invalid {
         key: key.into(),
         value: if row.is_sensitive() { "[hidden]".into() } else { value.into() },
@@ -105,7 +105,7 @@ pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
     }
 }
 
-fn check_place(target: Target, row: &Row) -> Result<(), AlterError> {
+fn check_update_mode(target: Target, row: &Row) -> Result<(), AlterError> {
     let place = match (target, row.update) {
         (Target::Broker | Target::EveryBroker, Update::ReadOnly) => {
             match synonyms::primary_of(row.key) {
@@ -219,7 +219,7 @@ pub fn apply(
         return Ok(None);
     }
     let row = row(target, key)?;
-    check_place(target, row)?;
+    check_update_mode(target, row)?;
     let value = value.unwrap_or_default();
     let list = match operation {
         ConfigOperation::Delete => return Ok(None),

@@ -186,8 +186,8 @@ impl BrokerConfig {
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
         // If the quorum has only one host and this node is a controller, it may run on that host,
         // so the cluster need not span machines.
-        let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
-        if !is_spread {
+        let spans_machines = hosts.len() > 1 || !self.node.process_roles.controller;
+        if !spans_machines {
             return;
         }
         let is_unreachable = |host: &str| {

@@ -43,7 +43,7 @@ pub(crate) fn classify(key: &str) -> KeyKind {
     if let Some(topic) = TopicConfig::row(key) {
         return KeyKind::Topic(topic.broker_key);
     }
-    elsewhere(key).map_or(KeyKind::Unknown, KeyKind::Elsewhere)
+    other_resource(key).map_or(KeyKind::Unknown, KeyKind::Elsewhere)
 }
 
 fn listener_key(key: &str) -> Option<&str> {
@@ -56,7 +56,7 @@ fn longest_suffix(key: &str) -> Option<&'static Row> {
     broker_rows().get(key).or_else(|| broker_rows().get(key.split_once('.')?.1))
 }
 
-fn elsewhere(key: &str) -> Option<&'static str> {
+fn other_resource(key: &str) -> Option<&'static str> {
     if GROUP_ROWS.iter().any(|group| group.row.key == key) {
         Some("a group")
     } else if CLIENT_METRICS_ROWS.iter().any(|row| row.key == key) {

@@ -172,8 +172,8 @@ fn check_ports(reader: &mut Reader<'_>, network: &Network) {
     for (at, endpoint) in endpoints.iter().enumerate() {
         let shares = |other: &&Endpoint| {
             let families = (family(endpoint), family(other));
-            let are_two = matches!(families, (Ok(one), Ok(other)) if one != other);
-            other.address.port == endpoint.address.port && !are_two
+            let families_differ = matches!(families, (Ok(one), Ok(other)) if one != other);
+            other.address.port == endpoint.address.port && !families_differ
         };
         let other = endpoints.iter().take(at).find(shares).filter(|_| endpoint.address.port != 0);
         if let Some(other) = other {

@@ -60,14 +60,14 @@ pub struct DescribedSynonym {
 
 /// Returns all keys of a topic with these overrides.
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    let nothing = Layers::default();
+    let empty_layers = Layers::default();
     let inherits = inherits_retention(overrides);
     let describe = |key: &'static InheritedRow| {
         let is_withheld = match key.row.key {
             "cleanup.policy" => !inherits_cleanup_policy(overrides),
             other => !inherits && EARLY_DELETION.contains(&other),
         };
-        let layers = if is_withheld { &nothing } else { layers };
+        let layers = if is_withheld { &empty_layers } else { layers };
         let own = overrides.value(key.row.key);
         inherited(layers, &key.row, key.broker_key, own, ConfigSource::Topic)
     };
@@ -85,15 +85,15 @@ pub fn group(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
 
 /// Returns all keys of a client metrics subscription with these overrides.
 pub fn client_metrics(overrides: &impl Overrides) -> Vec<Described> {
-    let nothing = Layers::default();
+    let empty_layers = Layers::default();
     let describe = |row: &'static Row| {
-        inherited(&nothing, row, None, overrides.value(row.key), ConfigSource::ClientMetrics)
+        inherited(&empty_layers, row, None, overrides.value(row.key), ConfigSource::ClientMetrics)
     };
     CLIENT_METRICS_ROWS.iter().map(describe).collect()
 }
 
-/// The keys that Kafka describes only while they are set. Cruise Control takes a described throttle
-/// for one that an operator has set.
+/// The keys that Kafka describes only while they are set. Cruise Control assumes that an operator
+/// has set any throttle that is described.
 const THROTTLES: [&str; 3] = [
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",

@@ -137,11 +137,11 @@ fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedRow)
 
 /// Appends the keys of a chapter that have no effect or are refused, as tables.
 fn rest(text: &mut String, rows: &[Row]) {
-    let idle = rows.iter().filter_map(|row| match row.class {
+    let no_effect = rows.iter().filter_map(|row| match row.class {
         Class::NoEffect(why) => Some((row, why)),
         _ => None,
     });
-    table(text, "Accepted, no effect", idle.collect());
+    table(text, "Accepted, no effect", no_effect.collect());
     let refused = rows.iter().filter_map(|row| match row.class {
         Class::Refused(why) => Some((row, why)),
         _ => None,

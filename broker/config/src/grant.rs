@@ -53,8 +53,8 @@ impl DelegatingKey {
 }
 
 impl Grant {
-    /// Precedes a grant on its way to the controller if it replaces the stored one even for an
-    /// unchanged value. It is never stored.
+    /// The prefix of a grant in a request to the controller, if the grant must replace the stored
+    /// one even though the key's value is unchanged. It is never stored.
     pub const TAKEOVER: &str = "self ";
 
     /// Returns whether this key stores a grant.

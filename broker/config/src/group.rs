@@ -164,7 +164,7 @@ fn limits(all: &Queues) -> [(&'static str, RangeInclusive<i64>); 10] {
 
 /// Returns the overrides that are outside the broker's limits, each with its value and the nearest
 /// one that is allowed.
-fn excesses(
+fn out_of_range_overrides(
     broker: &BrokerConfig,
     overrides: &impl Overrides,
 ) -> impl Iterator<Item = (&'static str, i64, i64)> {
@@ -182,7 +182,7 @@ impl GroupSettings {
             |key: &str| (key.to_owned(), overrides.value(key).unwrap_or_default().to_owned());
         let mut limited: BTreeMap<_, _> = overrides.keys().map(pair).collect();
         limited.extend(
-            excesses(broker, overrides)
+            out_of_range_overrides(broker, overrides)
                 .map(|(key, _, nearest)| (key.to_owned(), nearest.to_string())),
         );
         Self::resolve(broker, &limited)
@@ -225,7 +225,7 @@ impl GroupSettings {
         broker: &BrokerConfig,
         overrides: &impl Overrides,
     ) -> Option<String> {
-        if let Some((key, value, nearest)) = excesses(broker, overrides).next() {
+        if let Some((key, value, nearest)) = out_of_range_overrides(broker, overrides).next() {
             let (kind, rest) = key.split_once('.')?;
             let (side, limit) = if value < nearest { ("least", "min") } else { ("most", "max") };
             let rest = rest.trim_start_matches("num.");

@@ -40,8 +40,8 @@ macro_rules! inherited_keys {
             $field:ident: $type:ty = $key:literal, $check:expr, $inherit:ident $arguments:tt;
         )*
         no_effect {$(
-            $(#[doc = $idle_doc:expr])+
-            $idle_key:literal: $idle_kind:ident = $idle_check:expr, $idle_inherit:ident $idle_arguments:tt, $idle_why:expr;
+            $(#[doc = $no_effect_doc:expr])+
+            $no_effect_key:literal: $no_effect_kind:ident = $no_effect_check:expr, $no_effect_inherit:ident $no_effect_arguments:tt, $no_effect_why:expr;
         )*}
     ) => {
         $(#[doc = $about])+
@@ -78,16 +78,16 @@ macro_rules! inherited_keys {
             },)*
             $($crate::InheritedRow {
                 row: $crate::Row {
-                    key: $idle_key,
-                    kind: $crate::value::Kind::$idle_kind,
-                    default: $crate::inherited::fixed_text!($idle_inherit $idle_arguments),
-                    check: $idle_check,
+                    key: $no_effect_key,
+                    kind: $crate::value::Kind::$no_effect_kind,
+                    default: $crate::inherited::fixed_text!($no_effect_inherit $no_effect_arguments),
+                    check: $no_effect_check,
                     update: $crate::row::CLUSTER_WIDE,
-                    class: $crate::Class::NoEffect($idle_why),
-                    doc: concat!($($idle_doc),+),
+                    class: $crate::Class::NoEffect($no_effect_why),
+                    doc: concat!($($no_effect_doc),+),
                     field: None,
                 },
-                broker_key: $crate::inherited::broker_key!($idle_inherit $idle_arguments),
+                broker_key: $crate::inherited::broker_key!($no_effect_inherit $no_effect_arguments),
             },)*
         ];
     };

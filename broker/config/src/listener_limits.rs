@@ -28,7 +28,7 @@ impl ListenerLimits {
     /// Reads the limits of a listener. Their values have been validated.
     pub(crate) fn read(reader: &Reader<'_>, name: &ListenerName) -> Self {
         let name = name.as_str().to_ascii_lowercase();
-        let own = |key| reader.written(&format!("listener.name.{name}.{key}"));
+        let own = |key| reader.raw_value(&format!("listener.name.{name}.{key}"));
         let [connections, rate] = Self::KEYS.map(own);
         Self {
             connections: connections.and_then(|text| text.trim().parse().ok()),

@@ -26,7 +26,7 @@ pub(crate) fn check(
             || [HTTP, REGISTRY].map(ListenerName::new).contains(name)
     };
     let statics = reader.layers().statics();
-    let stray = statics.iter().filter_map(|(key, setting)| {
+    let unknown_listeners = statics.iter().filter_map(|(key, setting)| {
         let (name, general) = key.strip_prefix("listener.name.")?.split_once('.')?;
         let name = Some(ListenerName::new(name)).filter(|name| !exists(name))?;
         // Whichever listener was meant, it already has this value.
@@ -36,7 +36,7 @@ pub(crate) fn check(
             Problem::error(key.as_str(), why, "Use the name of a listener, in lower case");
         Some(problem.with_severity(if is_harmless { Severity::Warning } else { Severity::Error }))
     });
-    for problem in stray.collect::<Vec<_>>() {
+    for problem in unknown_listeners.collect::<Vec<_>>() {
         reader.report(problem);
     }
     let required = reader.read::<ClientAuth>("ssl.client.auth");
@@ -83,8 +83,8 @@ pub(crate) fn check_controllers(
     listeners: &[Listener],
     rules: &Authorization,
 ) {
-    let is_open = rules.trusts_anonymous_nodes() || rules.allow_everyone_if_no_acl_found;
-    let severity = if is_open { Severity::Warning } else { Severity::Error };
+    let allows_anonymous = rules.trusts_anonymous_nodes() || rules.allow_everyone_if_no_acl_found;
+    let severity = if allows_anonymous { Severity::Warning } else { Severity::Error };
     for listener in listeners.iter().filter(|one| one.for_controllers) {
         if listener.facts(true).warning().is_some() {
             let Listener { name, bind, .. } = listener;
@@ -107,9 +107,9 @@ pub(crate) const HTTP: &str = "HTTP";
 /// The listener name for the certificates of `schema.registry.listener`.
 const REGISTRY: &str = "REGISTRY";
 
-/// Returns the TLS settings of `schema.registry.listener`. A certificate replaces a login there. So
-/// the general `ssl.client.auth` applies only if a listener for clients accepts a certificate
-/// alone.
+/// Returns the TLS settings of `schema.registry.listener`. A client certificate authenticates a
+/// user there, so the general `ssl.client.auth` applies only if a listener for clients accepts a
+/// certificate alone.
 pub(crate) fn of_registry(
     reader: &mut Reader<'_>,
     own: &HttpListener,

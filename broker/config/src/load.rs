@@ -96,7 +96,7 @@ impl Loaded {
 /// Loads a broker's static configuration.
 pub fn load(sources: &Sources) -> Loaded {
     let mut problems = Vec::new();
-    let mut settings = written(sources, &mut problems);
+    let mut settings = collect_settings(sources, &mut problems);
     provided::resolve(&mut settings, &sources.environment, &mut problems);
     // A mounted file was written for Kafka, which ignores unknown keys.
     let lenient = sources.lenient
@@ -105,7 +105,7 @@ pub fn load(sources: &Sources) -> Loaded {
     settings.retain(|key, setting| {
         let known = problems.len();
         let is_applied = is_applied(key, setting, lenient, &mut problems);
-        if is_stray(key, setting, has_listeners) {
+        if is_ignored_by_kafka(key, setting, has_listeners) {
             for problem in problems.iter_mut().skip(known) {
                 problem.severity = Severity::Warning;
             }
@@ -124,7 +124,7 @@ pub fn load(sources: &Sources) -> Loaded {
 
 /// Returns whether a `KAFKA_*` variable sets a key that Kafka ignores too. Other programs often
 /// share these variables with the broker.
-fn is_stray(key: &str, setting: &StaticValue, has_listeners: bool) -> bool {
+fn is_ignored_by_kafka(key: &str, setting: &StaticValue, has_listeners: bool) -> bool {
     let is_superseded = has_listeners
         && ["port", "host.name", "advertised.host.name", "advertised.port"].contains(&key);
     is_kafka_variable(setting)
@@ -155,7 +155,10 @@ pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
 
 /// Returns the effective value of each key. In increasing precedence: file, `KAFKA_CFG_*`,
 /// `KAFKA_*`, `SAPWOOD_*`, `--override`.
-fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, StaticValue> {
+fn collect_settings(
+    sources: &Sources,
+    problems: &mut Vec<Problem>,
+) -> BTreeMap<String, StaticValue> {
     let mut settings = BTreeMap::new();
     if let Some((path, bytes)) = sources.own_file() {
         from_file(path, bytes, &mut settings, problems);
@@ -239,38 +242,38 @@ fn is_applied(
     lenient: bool,
     problems: &mut Vec<Problem>,
 ) -> bool {
-    let place = format!("{key} ({})", setting.origin);
+    let location = format!("{key} ({})", setting.origin);
     match classify(key) {
         KeyKind::Broker(row) => return check_support(row, setting, problems),
         KeyKind::Listener(row) if is_for_listeners(row) => {
             // A value for one mechanism is only read for that mechanism, so check it here.
             if let Err(why) = row.accepts(&setting.text) {
-                problems.push(Problem::error(place, why, "Correct or remove it"));
+                problems.push(Problem::error(location, why, "Correct or remove it"));
                 return false;
             }
             return check_support(row, setting, problems);
         }
         KeyKind::Listener(row) if row.is_default(&setting.text) => {}
-        KeyKind::Listener(row) => problems.push(listener_key_problem(row, place)),
+        KeyKind::Listener(row) => problems.push(listener_key_problem(row, location)),
         KeyKind::Plugin => problems.push(
             Problem::error(
-                place,
+                location,
                 "remote storage needs no plug-in",
                 "Remove it, and set remote.store.url",
             )
             .with_severity(Severity::Info),
         ),
         KeyKind::Removed(removed) => {
-            let problem = Problem::error(place, removed.why, removed.remedy);
+            let problem = Problem::error(location, removed.why, removed.remedy);
             problems.push(problem.with_severity(removed.severity));
         }
-        KeyKind::Topic(broker_key) => problems.push(topic_key_problem(broker_key, place)),
+        KeyKind::Topic(broker_key) => problems.push(topic_key_problem(broker_key, location)),
         KeyKind::Elsewhere(owner) => problems.push(Problem::error(
-            place,
+            location,
             format!("it is a key of {owner}, not of a broker"),
             "Set it there, and remove it here",
         )),
-        KeyKind::Unknown => problems.push(unknown(key, setting, place, lenient)),
+        KeyKind::Unknown => problems.push(unknown(key, setting, location, lenient)),
     }
     false
 }
@@ -283,21 +286,21 @@ fn is_for_listeners(row: &Row) -> bool {
 }
 
 fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
-    let hidden = if row.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
-    let place = format!("{}={hidden} ({})", row.key, setting.origin);
+    let shown_value = if row.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
+    let location = format!("{}={shown_value} ({})", row.key, setting.origin);
     let is_default = row.is_default(&setting.text);
     match row.class {
         Class::Supported => true,
         Class::NoEffect(why) => {
             if let Err(why) = row.accepts(&setting.text) {
-                problems.push(Problem::error(place, why, "Correct or remove it"));
+                problems.push(Problem::error(location, why, "Correct or remove it"));
                 return false;
             }
-            if let Some(problem) = reporters::problem(row.key, &setting.text, &place) {
+            if let Some(problem) = reporters::problem(row.key, &setting.text, &location) {
                 problems.push(problem);
             } else if !is_default {
                 let problem =
-                    Problem::error(place, format!("no effect: {why}"), "No action is needed");
+                    Problem::error(location, format!("no effect: {why}"), "No action is needed");
                 problems.push(problem.with_severity(Severity::Info));
             }
             true
@@ -308,21 +311,21 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
             false
         }
         Class::Refused(why) => {
-            problems.push(Problem::error(place, why, "Remove it if you do not need it"));
+            problems.push(Problem::error(location, why, "Remove it if you do not need it"));
             false
         }
     }
 }
 
-fn listener_key_problem(row: &Row, place: String) -> Problem {
+fn listener_key_problem(row: &Row, location: String) -> Problem {
     match row.class {
-        Class::Refused(why) => Problem::error(place, why, "Remove it if you do not need it"),
+        Class::Refused(why) => Problem::error(location, why, "Remove it if you do not need it"),
         Class::NoEffect(why) => {
-            Problem::error(place, format!("no effect: {why}"), "No action is needed")
+            Problem::error(location, format!("no effect: {why}"), "No action is needed")
                 .with_severity(Severity::Info)
         }
         Class::Supported => Problem::error(
-            place,
+            location,
             "it has no effect for a single listener",
             format!("Set {} for all listeners", row.key),
         )
@@ -330,21 +333,21 @@ fn listener_key_problem(row: &Row, place: String) -> Problem {
     }
 }
 
-fn topic_key_problem(broker_key: Option<&str>, place: String) -> Problem {
+fn topic_key_problem(broker_key: Option<&str>, location: String) -> Problem {
     let remedy = match broker_key {
         Some(key) => format!("Set {key}, which applies to all topics without their own value"),
         None => "Set it on the topic".into(),
     };
-    Problem::error(place, "it is a topic key, not a broker key", remedy)
+    Problem::error(location, "it is a topic key, not a broker key", remedy)
 }
 
 /// Reports an unknown key as an error, since the operator expects it to have an effect. Unknown
 /// `KAFKA_*` variables are only warnings, because all kinds of programs use them.
-fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Problem {
+fn unknown(key: &str, setting: &StaticValue, location: String, lenient: bool) -> Problem {
     let severity =
         if lenient || is_kafka_variable(setting) { Severity::Warning } else { Severity::Error };
     let remedy = suggest::suggestion(key, broker_keys());
-    Problem::error(place, "unknown key", remedy).with_severity(severity)
+    Problem::error(location, "unknown key", remedy).with_severity(severity)
 }
 
 fn entries(layers: &Layers) -> Vec<Entry> {
@@ -364,7 +367,7 @@ fn entries(layers: &Layers) -> Vec<Entry> {
     general.chain(of_listeners).map(entry).collect()
 }
 
-/// Warns of keys that can be guessed. They are no errors, because existing links and delegation
+/// Warns of keys that can be guessed. These are not errors, because existing links and delegation
 /// tokens depend on them.
 fn weak_secrets(config: &BrokerConfig) -> impl Iterator<Item = Problem> {
     let secrets = [

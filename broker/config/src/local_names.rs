@@ -30,7 +30,7 @@ enum Rule {
     Mapping {
         parts: usize,
         text: String,
-        fits: Option<Regex>,
+        filter: Option<Regex>,
         replace: Option<Replace>,
         case: Case,
     },
@@ -40,7 +40,7 @@ enum Rule {
 struct Replace {
     from: Regex,
     to: String,
-    everywhere: bool,
+    is_global: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -81,12 +81,12 @@ impl Rule {
         let invalid = |error: regex::Error| error.to_string();
         let replace = part(4).map(|from| {
             let to = part(5).unwrap_or_default().to_owned();
-            pattern::anywhere(from).map(|from| Replace { from, to, everywhere: part(6).is_some() })
+            pattern::anywhere(from).map(|from| Replace { from, to, is_global: part(6).is_some() })
         });
         Ok(Self::Mapping {
             parts: part(1).and_then(|count| count.parse().ok()).unwrap_or_default(),
             text: part(2).unwrap_or_default().to_owned(),
-            fits: part(3).map(pattern::whole).transpose().map_err(invalid)?,
+            filter: part(3).map(pattern::whole).transpose().map_err(invalid)?,
             replace: replace.transpose().map_err(invalid)?,
             case: match part(7) {
                 Some("L") => Case::Lower,
@@ -99,21 +99,21 @@ impl Rule {
     /// Applies the rule to `principal`, which holds the realm followed by the parts of the name.
     fn apply(&self, principal: &[&str], own_realm: &str) -> Option<String> {
         let (realm, name) = principal.split_first()?;
-        let Self::Mapping { parts, text, fits, replace, case } = self else {
+        let Self::Mapping { parts, text, filter, replace, case } = self else {
             return (*realm == own_realm).then(|| name.first().map(|first| (*first).to_owned()))?;
         };
         if name.len() != *parts {
             return None;
         }
-        let places = principal.iter().enumerate().rev();
-        let mapped =
-            places.fold(text.clone(), |mapped, (at, part)| mapped.replace(&format!("${at}"), part));
-        if fits.as_ref().is_some_and(|fits| !fits.is_match(&mapped)) {
+        let placeholders = principal.iter().enumerate().rev();
+        let mapped = placeholders
+            .fold(text.clone(), |mapped, (at, part)| mapped.replace(&format!("${at}"), part));
+        if filter.as_ref().is_some_and(|filter| !filter.is_match(&mapped)) {
             return None;
         }
         let mapped = match replace {
-            Some(Replace { from, to, everywhere }) => {
-                from.replacen(&mapped, usize::from(!everywhere), to.as_str()).into_owned()
+            Some(Replace { from, to, is_global }) => {
+                from.replacen(&mapped, usize::from(!is_global), to.as_str()).into_owned()
             }
             None => mapped,
         };

@@ -141,7 +141,7 @@ pub(crate) fn to_controllers(
         return None;
     }
     let line = reader.for_listener(&name, |reader| {
-        reader.for_mechanism(Mechanism::Plain, |reader| reader.written("sasl.jaas.config"))
+        reader.for_mechanism(Mechanism::Plain, |reader| reader.raw_value("sasl.jaas.config"))
     });
     let mut logins = Logins::default();
     logins.add(Mechanism::Plain, &line.and_then(|line| Jaas::parse(line).ok()).unwrap_or_default());
@@ -194,7 +194,7 @@ fn read(
     for mechanism in own.into_iter().chain(others) {
         let key = format!("{}.sasl.jaas.config", mechanism.name().to_ascii_lowercase());
         let line =
-            reader.written(&key).or(sasl.sasl_jaas_config.as_ref().map(|line| line.reveal()));
+            reader.raw_value(&key).or(sasl.sasl_jaas_config.as_ref().map(|line| line.reveal()));
         let Some(line) = line else { continue };
         let jaas = Jaas::parse(line).map_err(|why| {
             Problem::error(

@@ -42,7 +42,7 @@ fn voter(text: &str) -> Result<Voter, String> {
     let refusal = || format!("{text:?} is not id@host:port");
     let (id, address) = text.split_once('@').ok_or_else(refusal)?;
     match id.trim().parse::<i32>() {
-        Ok(id) if id >= 0 => Ok(Voter { id: NodeId(id), address: named(address)? }),
+        Ok(id) if id >= 0 => Ok(Voter { id: NodeId(id), address: parse_peer_address(address)? }),
         _ => Err(refusal()),
     }
 }
@@ -56,7 +56,7 @@ impl Value for BootstrapServers {
     type Read = Self;
 
     fn parse(text: &str) -> Result<Self, String> {
-        members(text).map(named).collect::<Result<_, _>>().map(Self)
+        members(text).map(parse_peer_address).collect::<Result<_, _>>().map(Self)
     }
 }
 
@@ -110,7 +110,7 @@ impl fmt::Display for InitialControllers {
 }
 
 /// Parses an address for other nodes to connect to, which requires a host.
-fn named(text: &str) -> Result<HostPort, String> {
+fn parse_peer_address(text: &str) -> Result<HostPort, String> {
     let address = HostPort::parse(text)?;
     if address.host.is_empty() {
         return Err(format!("{text:?} has no host before the port"));

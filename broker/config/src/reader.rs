@@ -58,7 +58,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the unparsed value of a key, if it is set. The key does not need to have a row.
-    pub(crate) fn written(&self, key: &str) -> Option<&'a str> {
+    pub(crate) fn raw_value(&self, key: &str) -> Option<&'a str> {
         let by_mechanism = self.mechanism.iter().map(|name| format!("{name}.{key}"));
         let keys: Vec<String> = by_mechanism.chain([key.to_owned()]).collect();
         let own = self
@@ -72,7 +72,7 @@ impl<'a> Reader<'a> {
     /// Returns the value of `key`, which must have a row.
     pub(crate) fn read<T: Value>(&mut self, key: &'static str) -> T::Read {
         let row = broker_rows().get(key).expect("a typed field has a row");
-        match self.written(key) {
+        match self.raw_value(key) {
             None => default_of::<T>(row),
             Some(text) => read::<T>(row, text).unwrap_or_else(|why| {
                 let layers = self.layers;
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
                 self.report(invalid_value(
                     row,
                     template.unwrap_or(text),
-                    &place(layers, key),
+                    &location(layers, key),
                     &why,
                 ));
                 default_of::<T>(row)
@@ -117,17 +117,17 @@ impl<'a> Reader<'a> {
 }
 
 /// Returns the error for an invalid value.
-fn invalid_value(row: &Row, text: &str, place: &str, why: &str) -> Problem {
+fn invalid_value(row: &Row, text: &str, location: &str, why: &str) -> Problem {
     let shown = if row.is_sensitive() { "[hidden]" } else { text };
     let remedy = match row.default {
         Some(default) => format!("Correct it, or remove it to use the default, {default:?}"),
         None => "Correct or remove it".into(),
     };
-    Problem::error(format!("{}={shown} ({place})", row.key), why, remedy)
+    Problem::error(format!("{}={shown} ({location})", row.key), why, remedy)
 }
 
 /// Returns a description of the place where the effective value of `key` was set.
-fn place(layers: &Layers, key: &str) -> String {
+fn location(layers: &Layers, key: &str) -> String {
     match layers.get(key) {
         Some((_, ConfigSource::Static)) => {
             layers.statics().get(key).map(|setting| setting.origin.to_string()).unwrap_or_default()

@@ -124,8 +124,8 @@ macro_rules! rows {
             $field:ident: $type:ty = $key:literal, $default:tt, $check:expr, $update:expr;
         )*}
         no_effect {$(
-            $(#[doc = $idle_doc:expr])+
-            $idle_key:literal: $idle_kind:ident = $idle_default:tt, $idle_check:expr, $idle_update:expr, $idle_why:expr;
+            $(#[doc = $no_effect_doc:expr])+
+            $no_effect_key:literal: $no_effect_kind:ident = $no_effect_default:tt, $no_effect_check:expr, $no_effect_update:expr, $no_effect_why:expr;
         )*}
         refused {$(
             $(#[doc = $refused_doc:expr])+
@@ -144,13 +144,13 @@ macro_rules! rows {
                 field: Some(stringify!($field)),
             },)*
             $($crate::row::Row {
-                key: $idle_key,
-                kind: $crate::value::Kind::$idle_kind,
-                default: $crate::row::default_text!($idle_default),
-                check: $idle_check,
-                update: $idle_update,
-                class: $crate::row::Class::NoEffect($idle_why),
-                doc: concat!($($idle_doc),+),
+                key: $no_effect_key,
+                kind: $crate::value::Kind::$no_effect_kind,
+                default: $crate::row::default_text!($no_effect_default),
+                check: $no_effect_check,
+                update: $no_effect_update,
+                class: $crate::row::Class::NoEffect($no_effect_why),
+                doc: concat!($($no_effect_doc),+),
                 field: None,
             },)*
             $($crate::row::Row {
@@ -176,7 +176,7 @@ macro_rules! section {
             $(#[doc = $doc:expr])+
             $field:ident: $type:ty = $key:literal, $default:tt, $check:expr, $update:expr;
         )+
-        $(no_effect { $($idle:tt)* })?
+        $(no_effect { $($no_effect_rows:tt)* })?
         $(refused { $($refused:tt)* })?
     ) => {
         $(#[doc = $about])+
@@ -190,7 +190,7 @@ macro_rules! section {
                 about: concat!($($about),+),
                 rows: $crate::row::rows! {
                     supported { $( $(#[doc = $doc])+ $field: $type = $key, $default, $check, $update; )+ }
-                    no_effect { $($($idle)*)? }
+                    no_effect { $($($no_effect_rows)*)? }
                     refused { $($($refused)*)? }
                 },
             };
@@ -208,7 +208,7 @@ macro_rules! chapter {
     (
         $(#[doc = $about:expr])+
         $title:literal;
-        no_effect { $($idle:tt)* }
+        no_effect { $($no_effect_rows:tt)* }
         $(refused { $($refused:tt)* })?
     ) => {
         $(#[doc = $about])+
@@ -217,7 +217,7 @@ macro_rules! chapter {
             about: concat!($($about),+),
             rows: $crate::row::rows! {
                 supported {}
-                no_effect { $($idle)* }
+                no_effect { $($no_effect_rows)* }
                 refused { $($($refused)*)? }
             },
         };

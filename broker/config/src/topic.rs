@@ -177,8 +177,9 @@ pub(crate) fn inherits_cleanup_policy(overrides: &impl Overrides) -> bool {
 }
 
 impl TopicConfig {
-    /// Like [`Self::resolve`], but keeps the broker's values for early deletion from a topic with a
-    /// retention of its own, and its cleanup policy from a tiered topic.
+    /// Like [`Self::resolve`], with two exceptions: a topic with its own retention does not inherit
+    /// the broker's values for early deletion, and a tiered topic does not inherit its cleanup
+    /// policy.
     pub fn of(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
         let mut config = Self::resolve(broker, overrides);
         let values = [&mut config.retention_topic_bytes, &mut config.retention_min_ms];

@@ -83,8 +83,8 @@ impl Changes {
         }
         // The configuration that comes or goes with a topic is not a change of its own.
         let id = |image: &Image, name: &TopicName| image.topic(name).map(|topic| topic.id);
-        let has_lasted = |name: TopicName| id(old, &name) == id(new, &name);
-        let remaining = diff.configs.iter().filter(|of| of.as_topic().is_none_or(has_lasted));
+        let is_same_topic = |name: TopicName| id(old, &name) == id(new, &name);
+        let remaining = diff.configs.iter().filter(|of| of.as_topic().is_none_or(is_same_topic));
         changes.general.extend(remaining.map(|resource| configured(resource, old, new)));
         changes
     }

@@ -17,7 +17,7 @@ use super::query::ClusterQuery;
 /// The maximum number of groups that a page describes.
 const GROUPS_MAX: usize = 1000;
 /// The maximum time to wait for the start offsets of a share group.
-const STARTS_WAIT: Duration = Duration::from_secs(1);
+const START_OFFSETS_WAIT: Duration = Duration::from_secs(1);
 
 /// A group with its committed offsets.
 #[derive(Debug)]
@@ -129,13 +129,13 @@ async fn describe(cluster_query: &ClusterQuery, name: &str) -> Result<GroupLag, 
         backlogs: Vec::new(),
     };
     if group.description.is_share() {
-        // The group is shown even if a share coordinator is down, because its leaders can explain
-        // that.
-        let late =
+        // The group is shown even if a share coordinator is down, because the partition leaders
+        // still report why its records wait.
+        let timeout_error =
             || Error::refused("read the start offsets", ErrorCode::CoordinatorNotAvailable, None);
-        group.starts = timeout(STARTS_WAIT, cluster_query.admin.share_offsets(name))
+        group.starts = timeout(START_OFFSETS_WAIT, cluster_query.admin.share_offsets(name))
             .await
-            .unwrap_or_else(|_| Err(late()));
+            .unwrap_or_else(|_| Err(timeout_error()));
         let positions = group.starts.iter().flatten().filter_map(|(of, offset)| {
             Some(Position {
                 partition: of.clone(),

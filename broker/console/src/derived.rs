@@ -32,7 +32,7 @@ type Durations = BTreeMap<String, Vec<(f64, u64)>>;
 pub(crate) struct Derived {
     durations: RecentSamples<Durations>,
     busy: RecentSamples<Duration>,
-    decided: RecentSamples<Option<i64>>,
+    committed: RecentSamples<Option<i64>>,
 }
 
 /// The threads that serve clients, and their total busy time.
@@ -72,9 +72,9 @@ impl Derived {
         let (_, was) = self.durations.since(at, &now);
         for (api, times) in used() {
             let Some(counts) = now.get(&api) else { continue };
-            let fresh = difference(counts, was.get(&api));
+            let recent = difference(counts, was.get(&api));
             let quantiles =
-                QUANTILES.map(|(name, part)| (name, milliseconds(quantile(&fresh, part))));
+                QUANTILES.map(|(name, part)| (name, milliseconds(quantile(&recent, part))));
             let count = counts.last().map_or(0, |(_, count)| *count);
             let sum = (milliseconds(times.sum_seconds()), count);
             page.summary(&REQUEST_TIMES, &[&api], &quantiles, sum);
@@ -87,20 +87,20 @@ impl Derived {
     }
 
     fn idle(&self, threads: Threads, at: Duration, page: &mut Page) {
-        let (ago, was) = self.busy.since(at, &threads.busy);
-        let there = ago.as_secs_f64() * threads.count as f64;
+        let (window, was) = self.busy.since(at, &threads.busy);
+        let available = window.as_secs_f64() * threads.count as f64;
         let busy = threads.busy.saturating_sub(was).as_secs_f64();
-        let idle = (1.0 - busy / there).clamp(0.0, 1.0);
+        let idle = (1.0 - busy / available).clamp(0.0, 1.0);
         page.sample(&NETWORK_IDLE, &[], idle);
         page.sample(&HANDLER_IDLE, &[], idle);
     }
 
     fn appends(&self, broker: &Broker, at: Duration, page: &mut Page) {
-        let decided = broker.controller().quorum().high_watermark.get();
+        let committed = broker.controller().quorum().high_watermark.get();
         // Leave out records that were committed before this process started.
-        let (ago, was) = self.decided.since(at, &Some(decided));
-        let was = was.unwrap_or(decided);
-        page.sample(&RAFT_APPENDS, &[], (decided - was).max(0) as f64 / ago.as_secs_f64());
+        let (window, was) = self.committed.since(at, &Some(committed));
+        let was = was.unwrap_or(committed);
+        page.sample(&RAFT_APPENDS, &[], (committed - was).max(0) as f64 / window.as_secs_f64());
     }
 }
 

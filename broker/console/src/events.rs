@@ -111,7 +111,7 @@ impl Events {
 
     /// Replaces the events before `requested_at` with another broker's copy, if it reaches further
     /// back.
-    pub(crate) fn adopt(&mut self, from: NodeId, copy: EventsCopy, requested_at: TimestampMs) {
+    pub(crate) fn merge_copy(&mut self, from: NodeId, copy: EventsCopy, requested_at: TimestampMs) {
         if copy.complete_since >= self.complete_since.get() {
             return;
         }

@@ -26,7 +26,7 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     totals(groups, page);
     let mut ranked = Vec::from_iter(groups);
     ranked.sort_by_cached_key(|group| {
-        Reverse((urgency(group.members, &group.backlogs), group.lag()))
+        Reverse((priority(group.members, &group.backlogs), group.lag()))
     });
     let mut topics_left = listed_max;
     let mut offsets_left = listed_max;
@@ -61,7 +61,7 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
 /// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need
 /// its series, although it has no members. There may be many short-lived groups with a problem, so
 /// they come after the active groups.
-fn urgency(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
+fn priority(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs
             .iter()
@@ -163,10 +163,11 @@ mod tests {
     fn healthy_groups_do_not_displace_one_that_has_stopped() {
         let reading = Backlog { age_ms: Some(1_000), ..Backlog::default() };
         let stopped = Backlog { stalled_ms: 600_000, ..reading.clone() };
-        let experiment = Backlog { is_brief: true, ..stopped.clone() };
+        let short_lived = Backlog { is_brief: true, ..stopped.clone() };
         let abandoned = Backlog { idle_ms: i64::MAX, ..stopped.clone() };
-        let ranks = [abandoned, experiment, reading, stopped].map(|backlog| urgency(0, &[backlog]));
+        let ranks =
+            [abandoned, short_lived, reading, stopped].map(|backlog| priority(0, &[backlog]));
         assert!(ranks.is_sorted_by(|lower, higher| lower < higher), "{ranks:?}");
-        assert_eq!(urgency(3, &[]), ranks[2]);
+        assert_eq!(priority(3, &[]), ranks[2]);
     }
 }

@@ -144,15 +144,15 @@ fn log_dirs(broker: &Broker) -> Check {
 
 /// Always passes: a wrong clock only pauses time-based expiry; clients are still served.
 fn clock(broker: &Broker) -> Check {
-    let wrong = broker.clock_check().wrong_by(broker.platform().clock.now());
-    let detail = match wrong {
+    let skew = broker.clock_check().wrong_by(broker.platform().clock.now());
+    let detail = match skew {
         None => "no other node disagrees".to_owned(),
         Some(skew) => format!(
             "it differs by {:#} from the clocks of the other nodes: time-based expiry is paused",
             SignedDuration::from_secs(skew.ahead_ms() / 1000).abs()
         ),
     };
-    Check { is_notable: wrong.is_some(), ..Check::new("clock", true, detail) }
+    Check { is_notable: skew.is_some(), ..Check::new("clock", true, detail) }
 }
 
 /// Always passes, but reports hanging transactions, because consumers that wait for one do not get

@@ -80,7 +80,7 @@ impl Rates {
 pub(crate) struct Series {
     last: Counts,
     /// The counters at the last point.
-    drawn: Counts,
+    at_last_point: Counts,
     now: Rates,
     points: VecDeque<Rates>,
 }
@@ -102,7 +102,7 @@ impl Series {
     }
 
     fn begin(counts: Counts) -> Self {
-        Self { last: counts, drawn: counts, ..Self::default() }
+        Self { last: counts, at_last_point: counts, ..Self::default() }
     }
 
     fn sample(&mut self, counts: Counts, seconds: f32) {
@@ -110,26 +110,26 @@ impl Series {
         self.last = counts;
     }
 
-    fn draw(&mut self, seconds: f32) {
+    fn add_point(&mut self, seconds: f32) {
         if self.points.len() == POINTS {
             self.points.pop_front();
         }
-        self.points.push_back(Rates::between(self.drawn, self.last, seconds));
-        self.drawn = self.last;
+        self.points.push_back(Rates::between(self.at_last_point, self.last, seconds));
+        self.at_last_point = self.last;
     }
 
     /// Skips a point.
     fn skip(&mut self) {
-        self.drawn = self.last;
+        self.at_last_point = self.last;
     }
 
     /// Returns whether there was any traffic since the last point.
-    fn has_moved(&self) -> bool {
-        self.drawn != self.last
+    fn has_changed(&self) -> bool {
+        self.at_last_point != self.last
     }
 
     /// Returns whether there was no traffic for an hour.
-    fn is_flat(&self) -> bool {
+    fn is_idle(&self) -> bool {
         self.points.len() == POINTS && self.points.iter().all(|rates| *rates == Rates::default())
     }
 
@@ -159,40 +159,40 @@ impl Series {
 #[derive(Debug, Default)]
 pub(crate) struct History {
     all: Series,
-    /// The tracks are boxed, because the nodes of the map are half empty.
+    /// The series are boxed, because the nodes of the map are half empty.
     topics: BTreeMap<Arc<str>, Box<Series>>,
     /// The sum of the topics' last counts.
     sum: Counts,
     /// The topics whose counts have changed in the last sample.
-    moving: BTreeSet<Arc<str>>,
+    changed: BTreeSet<Arc<str>>,
     /// The topics that have a chart, or whose counts have changed since the last point.
-    to_draw: BTreeSet<Arc<str>>,
+    charted: BTreeSet<Arc<str>>,
     samples: u32,
-    since_drawn: f32,
+    seconds_since_point: f32,
 }
 
 impl History {
     /// Adds a sample, taken `seconds` after the last one. `unnamed` has the counts that belong to
-    /// no topic. `topics` has those of the [moving](Self::moving_topics) topics and of all that
-    /// have changed, or `None` for a deleted one.
+    /// no topic. `topics` has those of the [recently changed](Self::changed_topics) topics and of
+    /// all that have changed since the last sample, or `None` for a deleted one.
     pub(crate) fn sample(
         &mut self,
         seconds: f32,
         unnamed: Counts,
         topics: &[(Arc<str>, Option<Counts>)],
     ) {
-        self.moving.clear();
+        self.changed.clear();
         for (name, counts) in topics {
             self.sample_topic(name, *counts, seconds);
         }
         self.all.sample(self.sum.with_change(Counts::default(), unnamed), seconds);
         self.samples += 1;
-        self.since_drawn += seconds;
+        self.seconds_since_point += seconds;
         if self.samples == SAMPLES_PER_POINT {
-            self.all.draw(self.since_drawn);
-            self.draw_topics(self.since_drawn);
+            self.all.add_point(self.seconds_since_point);
+            self.add_topic_points(self.seconds_since_point);
             self.samples = 0;
-            self.since_drawn = 0.0;
+            self.seconds_since_point = 0.0;
         }
     }
 
@@ -211,24 +211,24 @@ impl History {
             self.topics.insert(Arc::clone(name), Box::new(Series::begin(counts)));
         }
         if counts != before {
-            self.moving.insert(Arc::clone(name));
-            self.to_draw.insert(Arc::clone(name));
+            self.changed.insert(Arc::clone(name));
+            self.charted.insert(Arc::clone(name));
         }
     }
 
-    fn draw_topics(&mut self, seconds: f32) {
-        let Self { topics, to_draw, .. } = self;
-        let all_series = to_draw.iter().filter_map(|name| topics.get(name));
+    fn add_topic_points(&mut self, seconds: f32) {
+        let Self { topics, charted, .. } = self;
+        let all_series = charted.iter().filter_map(|name| topics.get(name));
         let mut charts = all_series.filter(|series| series.has_points()).count();
-        to_draw.retain(|name| {
+        charted.retain(|name| {
             let Some(series) = topics.get_mut(name) else { return false };
             if series.has_points() {
-                series.draw(seconds);
-                if series.is_flat() {
+                series.add_point(seconds);
+                if series.is_idle() {
                     series.points = VecDeque::new();
                 }
-            } else if series.has_moved() && charts < TOPICS_MAX {
-                series.draw(seconds);
+            } else if series.has_changed() && charts < TOPICS_MAX {
+                series.add_point(seconds);
                 charts += 1;
             } else {
                 series.skip();
@@ -238,11 +238,11 @@ impl History {
     }
 
     /// Returns the topics that the next sample must include even if they have become idle.
-    pub(crate) fn moving_topics(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.moving.iter()
+    pub(crate) fn changed_topics(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.changed.iter()
     }
 
-    /// Returns the track of the whole broker.
+    /// Returns the series of the whole broker.
     pub(crate) fn all(&self) -> &Series {
         &self.all
     }
@@ -250,10 +250,10 @@ impl History {
     /// Returns the current rates of the topics that have traffic.
     pub(crate) fn busy_topics(&self) -> BTreeMap<Arc<str>, Rates> {
         let rates = |name: &Arc<str>| Some((Arc::clone(name), self.topics.get(name)?.now));
-        self.moving.iter().filter_map(rates).filter(|(_, now)| *now != Rates::default()).collect()
+        self.changed.iter().filter_map(rates).filter(|(_, now)| *now != Rates::default()).collect()
     }
 
-    /// Returns the track of a topic, if it had any traffic.
+    /// Returns the series of a topic, if it had any traffic.
     pub(crate) fn topic(&self, name: &str) -> Option<&Series> {
         self.topics.get(name).map(Box::as_ref)
     }

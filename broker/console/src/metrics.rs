@@ -16,7 +16,7 @@ use server::telemetry::{Compat, OTHERS, Page, PageLimits};
 use tokio::task::JoinError;
 
 use super::derived::Threads;
-use super::observer::ANSWER_WAIT;
+use super::observer::RESPONSE_WAIT;
 use super::partition_metrics::{PartitionMetrics, reporter};
 use super::state::Console;
 use super::{group_metrics, observe, transactions};
@@ -26,7 +26,7 @@ const SUBJECTS_MAX: usize = 10;
 
 /// Limits the pages that are rendered at once, because a page can only reserve its memory when its
 /// size is known.
-static RENDERING: TenantLimiter = TenantLimiter::new(4, 2);
+static RENDER_LIMITER: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// Handles `/metrics`.
 pub(crate) async fn page(
@@ -35,7 +35,7 @@ pub(crate) async fn page(
 ) -> Response {
     let _permit = match console.broker().zip(user) {
         Some((broker, Extension(user))) => {
-            Some(RENDERING.acquire(Allowance::of(broker, &user).tenant()).await)
+            Some(RENDER_LIMITER.acquire(Allowance::of(broker, &user).tenant()).await)
         }
         None => None,
     };
@@ -57,7 +57,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         return Ok(page.finish(&DROPPED_SERIES));
     };
     let (groups, facts) = tokio::join!(
-        broker.coordinators().groups_with_lag(ANSWER_WAIT),
+        broker.coordinators().groups_with_lag(RESPONSE_WAIT),
         facts_to_report(console, broker)
     );
     let transactions = transactions::coordinated(broker).await;
@@ -99,7 +99,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
 /// scrape of all brokers collects them once.
 async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<PipelineFacts>> {
     let reporter = reporter(&broker.image())?;
-    if reporter == broker.node_id() { Some(console.pipelines(ANSWER_WAIT).await) } else { None }
+    if reporter == broker.node_id() { Some(console.pipelines(RESPONSE_WAIT).await) } else { None }
 }
 
 /// Adds the problems that the health report finds in pipelines.

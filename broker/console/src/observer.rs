@@ -32,7 +32,7 @@ const MEASURE_WAIT: Duration = Duration::from_millis(800);
 const EXTENTS_WAIT: Duration = Duration::from_millis(500);
 
 /// The time that a broker may take to answer.
-pub(crate) const ANSWER_WAIT: Duration = Duration::from_secs(2);
+pub(crate) const RESPONSE_WAIT: Duration = Duration::from_secs(2);
 
 /// The time that a fenced broker may take. It is probably down, and should not slow down every
 /// page. It is longer than [`MEASURE_WAIT`], so that a busy broker is not taken for one that is
@@ -102,7 +102,7 @@ pub(crate) async fn query_all<T: DeserializeOwned>(
     peer_query: &PeerQuery,
 ) -> Vec<(NodeId, PeerResponse<T>)> {
     let query_one = |(id, is_fenced): (NodeId, bool)| async move {
-        let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
+        let wait = if is_fenced { FENCED_WAIT } else { RESPONSE_WAIT };
         let wait = if id == broker.node_id() { Duration::MAX } else { wait };
         (id, query_broker(observer, broker, id, peer_query, wait).await)
     };
@@ -207,7 +207,7 @@ impl Observer {
         let answers = query_all::<EventsCopy>(self, broker, &PeerQuery::Events).await.into_iter();
         let copies = answers.filter_map(|(id, answer)| Some((id, answer.into_answer()?)));
         if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
-            self.events.lock().adopt(id, copy, requested_at);
+            self.events.lock().merge_copy(id, copy, requested_at);
         }
     }
 

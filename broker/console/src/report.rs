@@ -200,20 +200,21 @@ impl Usage {
                 let usage: &mut TopicUsage = topics.entry(topic.name.to_string()).or_default();
                 let replica = hosted.by_id(topic.id).and_then(|topic| topic.partition(index));
                 let open = replica.and_then(|one| Some((one.log_dir(), one.lock().ok()?)));
-                if let Some((dir, held)) = &open {
-                    usage.bytes += held.log().size_bytes();
-                    disks[dir.index()].stored_bytes += held.log().size_bytes();
+                if let Some((dir, locked)) = &open {
+                    usage.bytes += locked.log().size_bytes();
+                    disks[dir.index()].stored_bytes += locked.log().size_bytes();
                     disks[dir.index()].replicas += 1;
                 }
                 if partition.leader != Some(broker.node_id()) {
                     continue;
                 }
                 let open = open.filter(|_| !unloaded.contains(&index));
-                let Some((dir, held)) = open.filter(|(_, held)| held.leader().is_ok()) else {
+                let Some((dir, locked)) = open.filter(|(_, locked)| locked.leader().is_ok()) else {
                     usage.unserved.push(index.get());
                     continue;
                 };
-                usage.records += held.offsets().high_watermark.get() - held.offsets().start.get();
+                usage.records +=
+                    locked.offsets().high_watermark.get() - locked.offsets().start.get();
                 if !broker.partitions().dirs()[dir].space.has_space() && !topic.name.is_internal() {
                     usage.full.push(index.get());
                 }

@@ -14,7 +14,7 @@ use super::state::Console;
 use super::{auth, health, metrics, pages};
 
 /// Limits the requests that begin in one pass of the scheduler.
-static BEGINNING: TenantLimiter = TenantLimiter::new(2, 1);
+static REQUEST_LIMITER: TenantLimiter = TenantLimiter::new(2, 1);
 
 impl Console {
     pub(crate) fn router(self) -> Router {
@@ -50,7 +50,7 @@ async fn schedule_fairly(
     request: Request,
     next: Next,
 ) -> Response {
-    let permit = BEGINNING.acquire(&from.tenant()).await;
+    let permit = REQUEST_LIMITER.acquire(&from.tenant()).await;
     platform::wakes::yield_now().await;
     drop(permit);
     next.run(request).await

@@ -12,7 +12,7 @@ use server::telemetry::{Metrics, TopicMetrics};
 use tokio::time::MissedTickBehavior;
 
 use super::history::{Counts, History, POINT, SAMPLE_INTERVAL};
-use super::observer::{ANSWER_WAIT, Observer};
+use super::observer::{Observer, RESPONSE_WAIT};
 
 /// Runs until the task is aborted.
 pub(crate) async fn run(broker: Arc<Broker>, history: Arc<Mutex<History>>) {
@@ -38,7 +38,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
     loop {
         samples.tick().await;
         drop(broker.blocking(|broker| broker.refresh_activity()).await);
-        let groups = Box::pin(sampler.tick(broker.coordinators(), ANSWER_WAIT)).await;
+        let groups = Box::pin(sampler.tick(broker.coordinators(), RESPONSE_WAIT)).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
         observer.lag_history.lock().add(broker.date(), lags);
@@ -47,7 +47,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
 
 fn sample_traffic(metrics: &Metrics, history: &mut History, seconds: f32) {
     let mut names = metrics.take_changed_topics();
-    names.extend(history.moving_topics().cloned());
+    names.extend(history.changed_topics().cloned());
     let read = |name: Arc<str>| {
         let counts = metrics.topics.get(&name).map(|topic| counts(&topic));
         (name, counts)
@@ -83,7 +83,7 @@ mod tests {
             (
                 history.all().now().bytes_in,
                 history.busy_topics().len(),
-                history.moving_topics().count(),
+                history.changed_topics().count(),
             )
         };
         assert_eq!(

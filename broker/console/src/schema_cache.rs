@@ -18,7 +18,7 @@ pub(crate) const TOO_SLOW: &str =
     "The schema registry has not answered in time, so some records were not decoded.";
 
 /// Limits the lookups that run at once, and with them the parsing of schemas.
-static LOOKING_UP: TenantLimiter = TenantLimiter::new(4, 2);
+static LOOKUP_LIMITER: TenantLimiter = TenantLimiter::new(4, 2);
 
 /// The schemas so far. The windows of a search and its rows share them.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ impl SchemaCache {
         let prepare = async {
             let (decoder, reservation) = &mut *self.0.lock().await;
             if records.iter().any(|record| Parts::BOTH.may_be_framed(record)) {
-                let _permit = LOOKING_UP.acquire(user.tenant()).await;
+                let _permit = LOOKUP_LIMITER.acquire(user.tenant()).await;
                 let reservation = reservation.get_or_insert_with(|| user.reserve(0));
                 if reservation.bytes() > 0 && user.is_exceeded() {
                     return None;

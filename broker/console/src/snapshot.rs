@@ -131,10 +131,10 @@ impl ClusterSnapshot {
             image: Arc::clone(&image),
             quorum,
         };
-        snapshot.date_outages();
+        snapshot.set_fenced_since();
         for topic in image.topics().iter() {
             snapshot.count_replicas(topic);
-            snapshot.examine(broker, topic);
+            snapshot.find_unhealthy_partitions(broker, topic);
         }
         snapshot.unhealthy.sort_by_key(UnhealthyPartition::rank);
         snapshot
@@ -165,7 +165,7 @@ impl ClusterSnapshot {
         self.member(id).is_some_and(|member| member.status == Status::Down)
     }
 
-    fn date_outages(&mut self) {
+    fn set_fenced_since(&mut self) {
         // A broker that was isolated learns of an outage late, so use the earliest time.
         let mut since = BTreeMap::new();
         for (id, at) in self.reports().flat_map(|report| &report.fenced_since) {
@@ -189,7 +189,7 @@ impl ClusterSnapshot {
         }
     }
 
-    fn examine(&mut self, broker: &Broker, topic: &Topic) {
+    fn find_unhealthy_partitions(&mut self, broker: &Broker, topic: &Topic) {
         let min_in_sync = std::cell::LazyCell::new(|| {
             broker.partitions().resolve_topic(&broker.image(), &topic.name).min_insync_replicas
         });

@@ -16,15 +16,15 @@ use tracing::info;
 
 use super::derived::Derived;
 use super::exposure::Exposure;
-use super::observer::{ANSWER_WAIT, Observer};
+use super::observer::{Observer, RESPONSE_WAIT};
 use super::sessions::Sessions;
 use super::snapshot::ClusterSnapshot;
 use super::startup::{Joining, MissingQuorum};
 use super::submissions::Submissions;
 use super::{events, sampler};
 
-/// The maximum time that a page waits for the state of the cluster. Brokers that do not respond
-/// take less.
+/// The maximum time that a page waits for the state of the cluster. The queries to brokers that do
+/// not respond time out sooner.
 pub(crate) const SNAPSHOT_WAIT: Duration = Duration::from_secs(20);
 
 /// The state behind the pages.
@@ -137,7 +137,7 @@ impl Console {
     /// starting, or if they take longer than `wait`.
     pub(crate) async fn pipelines(&self, wait: Duration) -> Arc<PipelineFacts> {
         let Some(broker) = self.broker().cloned() else { return Arc::default() };
-        let collect = || async move { Some(broker.pipeline_facts(ANSWER_WAIT).await) };
+        let collect = || async move { Some(broker.pipeline_facts(RESPONSE_WAIT).await) };
         self.pipelines.get(wait, collect).await.unwrap_or_default()
     }
 

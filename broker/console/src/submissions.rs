@@ -22,7 +22,7 @@ const RESULT_LIFETIME: Duration = Duration::from_secs(60);
 /// The reservation for a result, besides its texts.
 const RESULT_BYTES: usize = 4 << 10;
 /// The length to which a message is truncated if its tenant has no headroom.
-const BRIEF_CHARS: usize = 500;
+const TRUNCATED_CHARS: usize = 500;
 
 /// Issues the tokens that protect forms, and keeps the results of submitted forms.
 #[derive(Debug, Default)]
@@ -74,7 +74,7 @@ impl Submissions {
         outcome: Outcome,
     ) {
         let outcome =
-            if user.has_headroom(outcome.bytes()) { outcome } else { outcome.into_brief() };
+            if user.has_headroom(outcome.bytes()) { outcome } else { outcome.truncated() };
         let (expiry, taken) = oneshot::channel();
         let reservation = user.reserve(outcome.bytes());
         let result = StoredResult {
@@ -122,8 +122,8 @@ impl Outcome {
     }
 
     /// Drops the fields, and the end of a long message.
-    fn into_brief(self) -> Self {
-        let truncate = |text: &str| text.chars().take(BRIEF_CHARS).collect::<String>();
+    fn truncated(self) -> Self {
+        let truncate = |text: &str| text.chars().take(TRUNCATED_CHARS).collect::<String>();
         match self {
             Self::Done(message) => Self::Done(truncate(&message)),
             Self::Failed(why, _) => Self::Failed(truncate(&why), Fields::default()),
@@ -187,8 +187,8 @@ impl Fields {
         name: &str,
         now: TimestampMs,
     ) -> Result<Option<TimestampMs>, client::Error> {
-        let moment = self.get(name).map(str::parse::<TimeSpec>).transpose();
-        Ok(moment.map_err(client::Error::Invalid)?.map(|moment| moment.timestamp(now)))
+        let time_spec = self.get(name).map(str::parse::<TimeSpec>).transpose();
+        Ok(time_spec.map_err(client::Error::Invalid)?.map(|time_spec| time_spec.timestamp(now)))
     }
 
     /// Parses a field with a `key=value` pair on each line.

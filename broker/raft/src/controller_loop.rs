@@ -389,7 +389,7 @@ impl ControllerLoop {
                 if let (Some(node), Some(last_leader_contact)) =
                     (self.previous_leader, *self.last_leader_contact.lock())
                 {
-                    controller = controller.after(node, last_leader_contact);
+                    controller = controller.with_previous_controller(node, last_leader_contact);
                 }
                 self.role = Role::Active(*term, Box::new(ActiveController::new(controller)));
                 if self.has_peers {

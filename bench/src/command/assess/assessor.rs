@@ -12,7 +12,7 @@ use super::scratch_topic::ScratchTopic;
 use super::search::Search;
 use super::snapshot::BrokerSnapshot;
 use super::status::TrialStatus;
-use super::trial::{Trial, Watch};
+use super::trial::{Trial, TrialObserver};
 use super::{Assess, interrupted};
 use crate::assessment::{Assessment, AtHalf, Cause, Limit, RecordCounts, Setup, Step};
 use crate::clock::ms;
@@ -118,7 +118,7 @@ impl<'a> Assessor<'a> {
             let length = self.arguments.duration.0.mul_f64(1.0 - SEARCH_SHARE).max(TRIAL_MIN);
             progress.begin(rate, "measuring the latencies", SEARCH_SHARE..1.0);
             last = Box::pin(self.try_rate(rate, length, &progress, signals)).await?;
-            if last.is_disturbed {
+            if last.has_broker_change {
                 last = Box::pin(self.try_rate(rate, length, &progress, signals)).await?;
             }
             let stats = &last.outcome.total.stats;
@@ -153,7 +153,7 @@ impl<'a> Assessor<'a> {
         let length = self.arguments.duration.0.mul_f64(share).max(TRIAL_MIN);
         let mut search = Search::up_to(self.max_rate());
         let mut last = None;
-        let mut had_second_chance = false;
+        let mut has_retried = false;
         while self.steps.len() < STEPS_MAX && self.record_counts.errors == 0 {
             // A trial that lacks disk space is shortened, but only to a third.
             search.stay_below(self.records_max()? / (length / 3).max(TRIAL_MIN).as_secs_f64());
@@ -166,11 +166,11 @@ impl<'a> Assessor<'a> {
             self.steps.push(step);
             match trial.status {
                 TrialStatus::Sustained | TrialStatus::NotReached | TrialStatus::TooSlow
-                    if trial.is_disturbed => {}
+                    if trial.has_broker_change => {}
                 TrialStatus::Sustained => search.record(rate, true),
                 // One pause of a broker should not end the search far below the limit.
-                TrialStatus::TooSlow if self.missed.is_empty() && !had_second_chance => {
-                    had_second_chance = true;
+                TrialStatus::TooSlow if self.missed.is_empty() && !has_retried => {
+                    has_retried = true;
                 }
                 _ => {
                     search.record(rate, false);
@@ -207,10 +207,10 @@ impl<'a> Assessor<'a> {
         };
         let removed = tokio::select! {
             removed = Box::pin(topic.remove()) => removed,
-            _ = signals.next(), if measured.is_err() => Err(topic.left_behind(interrupted())),
+            _ = signals.next(), if measured.is_err() => Err(topic.removal_failure(interrupted())),
         };
-        // If the creation failed, its reason matters more. It is likely to be that of the removal
-        // too.
+        // If the creation failed, its reason matters more. A failed removal probably has the same
+        // cause.
         if exists {
             removed?;
         }
@@ -258,9 +258,9 @@ impl<'a> Assessor<'a> {
         self.leaders.extend(
             topics.flat_map(|topic| &topic.partitions).filter_map(|partition| partition.leader),
         );
-        let mut watch = Watch::new(plan, local_brokers, progress);
-        let outcome = engine::run(plan, local_brokers, signals, &mut watch).await?;
-        Ok(((outcome, watch.load), BrokerSnapshot::of(cluster).await?))
+        let mut observer = TrialObserver::new(plan, local_brokers, progress);
+        let outcome = engine::run(plan, local_brokers, signals, &mut observer).await?;
+        Ok(((outcome, observer.load), BrokerSnapshot::of(cluster).await?))
     }
 
     /// Returns the plan of a trial that takes `length`, of which a sixth is its warm-up.

@@ -76,10 +76,10 @@ impl Assess {
         if is_same {
             print_note(SAME_TARGET);
         }
-        let (mut assessments, results, ending) =
+        let (mut assessments, results, outcome) =
             Box::pin(assess_all(assessors, &mut signals)).await;
         if assessments.is_empty() {
-            return ending;
+            return outcome;
         }
         if is_same {
             for assessment in &mut assessments {
@@ -88,7 +88,7 @@ impl Assess {
         }
         let printed = print_assessments(out, &assessments).and_then(|()| out.flush());
         let saved = self.save(&assessments, results);
-        ending?;
+        outcome?;
         saved?;
         printed?;
         check_passed(&assessments)
@@ -121,7 +121,7 @@ impl Assess {
 }
 
 /// Tests one cluster after the other, because they share the tester's processors. Returns the
-/// assessments and results of those that have finished, and the failure of one that has not.
+/// assessments and results of the finished tests, and the error that ended the next one, if any.
 async fn assess_all(
     assessors: Vec<Assessor<'_>>,
     signals: &mut Signals,

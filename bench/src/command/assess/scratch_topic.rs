@@ -49,10 +49,11 @@ impl ScratchTopic {
     /// Deletes the topic if it exists, and erases it from the trash.
     pub(super) async fn remove(&self) -> Result<(), Failure> {
         let cluster = self.admin.cluster();
-        // The response to the deletion has the id too, but it may get lost with a broker.
+        // The response to the deletion has the id too, but it is lost if the broker fails.
         let known = cluster.view().topics.get(&self.name).map(|topic| topic.id);
         let deleted = cluster.retrying(|| self.delete()).await;
-        let Some(id) = deleted.map_err(|error| self.left_behind(error.into()))?.or(known) else {
+        let Some(id) = deleted.map_err(|error| self.removal_failure(error.into()))?.or(known)
+        else {
             return Ok(());
         };
         match cluster.retrying(|| self.admin.purge_topics([id])).await {
@@ -76,7 +77,7 @@ impl ScratchTopic {
     }
 
     /// Returns the failure for a topic that could not be removed.
-    pub(super) fn left_behind(&self, cause: Failure) -> Failure {
+    pub(super) fn removal_failure(&self, cause: Failure) -> Failure {
         let Self { name, flags, .. } = self;
         let minutes = RETENTION.as_secs() / 60;
         cause

@@ -18,8 +18,8 @@ use tokio::time::timeout;
 
 use crate::clock;
 
-/// The time limit for a broker's answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time limit for a broker's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time constant of the moving average in which a broker reports the saturation of a disk.
 const SATURATION_WINDOW: Duration = Duration::from_secs(10);
 /// The space that a trial may use by default, however large the disks are.
@@ -100,9 +100,9 @@ impl BrokerSnapshot {
 
     /// Returns the longest time for which a broker has throttled us since an earlier snapshot.
     pub(super) fn throttled_since(&self, before: &Self) -> Duration {
-        let more =
+        let increase =
             |(id, now): (&NodeId, &i64)| u64::try_from(now - before.throttled_ms.get(id)?).ok();
-        Duration::from_millis(self.throttled_ms.iter().filter_map(more).max().unwrap_or(0))
+        Duration::from_millis(self.throttled_ms.iter().filter_map(increase).max().unwrap_or(0))
     }
 
     /// Returns the broker whose disk was slowest since an earlier snapshot, and the share of that
@@ -124,7 +124,7 @@ impl BrokerSnapshot {
 
 /// Returns the broker if it accepts a connection.
 async fn connected(cluster: &Cluster, broker: NodeId) -> Option<NodeId> {
-    timeout(ANSWER_TIMEOUT, cluster.node(broker, ConnectionType::Ordinary))
+    timeout(RESPONSE_TIMEOUT, cluster.node(broker, ConnectionType::Ordinary))
         .await
         .ok()?
         .ok()
@@ -133,13 +133,13 @@ async fn connected(cluster: &Cluster, broker: NodeId) -> Option<NodeId> {
 
 /// Describes a broker's log directories, without their partitions.
 async fn log_dirs(admin: &Admin, broker: NodeId) -> Option<Vec<(NodeId, LogDir)>> {
-    let dirs = timeout(ANSWER_TIMEOUT, admin.log_dirs_with(broker, &[])).await.ok()?.ok()?;
+    let dirs = timeout(RESPONSE_TIMEOUT, admin.log_dirs_with(broker, &[])).await.ok()?.ok()?;
     Some(dirs.into_iter().filter_map(|(_, dir)| Some((broker, dir.ok()?))).collect())
 }
 
 async fn throttled_ms(admin: &Admin, broker: NodeId) -> Option<(NodeId, i64)> {
     let clients = admin.ask(broker, &ListClients {}, "list the clients");
-    let clients = timeout(ANSWER_TIMEOUT, clients).await.ok()?.ok()?;
+    let clients = timeout(RESPONSE_TIMEOUT, clients).await.ok()?.ok()?;
     let our_id = admin.cluster().options().connection.client_id.as_str();
     let ours = clients.iter().filter(|client| client.client_id == our_id);
     Some((broker, ours.map(|client| client.throttled_ms).sum()))

@@ -22,7 +22,7 @@ pub(super) struct Trial {
     pub(super) status: TrialStatus,
     pub(super) evidence: Evidence,
     /// True if a broker joined or left meanwhile, so that the latencies are those of a failover.
-    pub(super) is_disturbed: bool,
+    pub(super) has_broker_change: bool,
 }
 
 impl Trial {
@@ -66,19 +66,19 @@ impl Trial {
             outcome,
             status,
             evidence,
-            is_disturbed: before.brokers != after.brokers,
+            has_broker_change: before.brokers != after.brokers,
         }
     }
 
     /// Returns its summary.
     pub(super) fn step(&self) -> Step {
-        let is_sustained = self.status == TrialStatus::Sustained && !self.is_disturbed;
+        let is_sustained = self.status == TrialStatus::Sustained && !self.has_broker_change;
         Step {
             rate: self.rate,
             reached: if is_sustained { self.rate } else { self.outcome.total.write_rate() },
             p99_ms: ms(p99(&self.outcome.total.stats)),
             is_sustained,
-            result: if self.is_disturbed {
+            result: if self.has_broker_change {
                 "a broker joined or left".to_owned()
             } else {
                 self.status.to_string()
@@ -89,7 +89,7 @@ impl Trial {
 
 /// Shows the progress of a trial, and measures the load between its warm-up and its end.
 #[derive(Debug)]
-pub(super) struct Watch<'a> {
+pub(super) struct TrialObserver<'a> {
     plan: &'a Plan,
     brokers: &'a LocalBrokers,
     progress: &'a Progress,
@@ -97,13 +97,13 @@ pub(super) struct Watch<'a> {
     pub(super) load: Load,
 }
 
-impl<'a> Watch<'a> {
+impl<'a> TrialObserver<'a> {
     pub(super) fn new(plan: &'a Plan, brokers: &'a LocalBrokers, progress: &'a Progress) -> Self {
         Self { plan, brokers, progress, first: None, load: Load::default() }
     }
 }
 
-impl Observer for Watch<'_> {
+impl Observer for TrialObserver<'_> {
     fn update(&mut self, interval: &Interval, _: &Total) {
         let now = interval.ended;
         let end = self.plan.end().unwrap_or_default();

@@ -297,7 +297,7 @@ fn total(dates: &[String; 2], done: Progress, span: Duration, joined: Duration) 
 /// the consumer was joining the group.
 fn rate(what: f64, span: Duration) -> String {
     match what / span.as_secs_f64() {
-        endless if endless.is_infinite() => "Infinity".into(),
+        rate if rate.is_infinite() => "Infinity".into(),
         rate => format!("{rate:.4}"),
     }
 }

@@ -137,8 +137,8 @@ fn properties(parsed: &Parsed, output: &mut Output) -> Result<Properties, JavaEx
     let mut config = command_config(file.as_deref())?;
     let mut given = parsed.texts(&options::COMMAND_PROPERTY);
     given.extend(parsed.texts(&options::PRODUCER_PROPS));
-    if let Some(wrong) = given.iter().find(|text| text.split('=').count() != 2) {
-        return Err(JavaException::illegal_argument(format!("Invalid property: {wrong}")));
+    if let Some(invalid) = given.iter().find(|text| text.split('=').count() != 2) {
+        return Err(JavaException::illegal_argument(format!("Invalid property: {invalid}")));
     }
     for (key, value) in key_values(&given) {
         config.set(&key, value);

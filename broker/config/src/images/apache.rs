@@ -24,93 +24,104 @@ const PASSWORDS: [(&str, &str); 3] = [
 
 /// Sets the locations and passwords of the stores. A node without TLS may share these variables,
 /// but not the files.
-pub(super) fn keystores(image: &mut Translation<'_>) {
-    if !image.listeners().values().any(|protocol| protocol.uses_tls()) {
+pub(super) fn keystores(translation: &mut Translation<'_>) {
+    if !translation.listeners().values().any(|protocol| protocol.uses_tls()) {
         return;
     }
-    let secrets = image.path(SECRETS);
+    let secrets = translation.path(SECRETS);
     for (variable, key) in STORES {
-        if let Some(file) = image.variable(variable) {
-            image.set(key, secrets.join(file).to_string_lossy(), variable);
+        if let Some(file) = translation.variable(variable) {
+            translation.set(key, secrets.join(file).to_string_lossy(), variable);
         }
     }
-    let checks_clients = image.listeners().keys().any(|name| {
-        matches!(image.get_for(name, "ssl.client.auth"), Some("required" | "requested"))
+    let checks_clients = translation.listeners().keys().any(|name| {
+        matches!(translation.get_for(name, "ssl.client.auth"), Some("required" | "requested"))
     });
     for (variable, key) in PASSWORDS {
         // The images only need the trust store's password if clients are asked for certificates.
         let is_needed = checks_clients || key != "ssl.truststore.password";
-        let file = image.variable(variable).filter(|file| is_needed || secrets.join(file).exists());
-        if let Some(password) = file.and_then(|file| image.read(&secrets.join(file), variable)) {
-            image.set(key, password.trim_end_matches(['\r', '\n']), variable);
+        let file =
+            translation.variable(variable).filter(|file| is_needed || secrets.join(file).exists());
+        if let Some(password) =
+            file.and_then(|file| translation.read(&secrets.join(file), variable))
+        {
+            translation.set(key, password.trim_end_matches(['\r', '\n']), variable);
         }
     }
 }
 
 /// Sets the cluster id. Other programs also use the name `CLUSTER_ID`, so it only counts in an
 /// image or next to Kafka's variables.
-pub(super) fn cluster_id(image: &mut Translation<'_>) {
-    let is_kafkas =
-        |key: &String| image.variable_of(key).is_some_and(|name| name.starts_with(KAFKA_PREFIX));
-    if image.root().is_none() && !image.settings.keys().any(is_kafkas) {
+pub(super) fn cluster_id(translation: &mut Translation<'_>) {
+    let is_kafkas = |key: &String| {
+        translation.variable_of(key).is_some_and(|name| name.starts_with(KAFKA_PREFIX))
+    };
+    if translation.root().is_none() && !translation.settings.keys().any(is_kafkas) {
         return;
     }
     for variable in ["KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "CLUSTER_ID"] {
-        if let Some(id) = image.variable(variable) {
-            image.set("cluster.id", id, variable);
+        if let Some(id) = translation.variable(variable) {
+            translation.set("cluster.id", id, variable);
         }
     }
 }
 
 /// Sets the listeners that the images default to.
-pub(super) fn listeners(image: &mut Translation<'_>) {
-    if image.variable_of("advertised.listeners").is_some()
-        && image.get("advertised.listeners") == Some("")
+pub(super) fn listeners(translation: &mut Translation<'_>) {
+    if translation.variable_of("advertised.listeners").is_some()
+        && translation.get("advertised.listeners") == Some("")
     {
-        image.settings.remove("advertised.listeners");
+        translation.settings.remove("advertised.listeners");
     }
-    if image.root().is_none() {
+    if translation.root().is_none() {
         return;
     }
-    embedded_zookeeper(image);
-    confluent_local(image);
-    if image.get("listeners").is_some() {
+    embedded_zookeeper(translation);
+    confluent_local(translation);
+    if translation.get("listeners").is_some() {
         return;
     }
     // The container's own name is random, and a client on the host cannot resolve it.
-    image.set_default("advertised.listeners", "PLAINTEXT://localhost:9092", Origin::Image);
-    let advertised = image.variable("KAFKA_ADVERTISED_LISTENERS").map(Endpoints::parse);
+    translation.set_default("advertised.listeners", "PLAINTEXT://localhost:9092", Origin::Image);
+    let advertised = translation.variable("KAFKA_ADVERTISED_LISTENERS").map(Endpoints::parse);
     if let Some(Ok(Endpoints(advertised))) = advertised {
         let bound = advertised.iter().map(|one| format!("{}://:{}", one.name, one.address.port));
-        image.set("listeners", bound.collect::<Vec<_>>().join(","), "KAFKA_ADVERTISED_LISTENERS");
+        translation.set(
+            "listeners",
+            bound.collect::<Vec<_>>().join(","),
+            "KAFKA_ADVERTISED_LISTENERS",
+        );
     }
 }
 
-/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners are its
-/// three. They may lack `PLAINTEXT_HOST` if the controller listener is not named, which Kafka
-/// itself would refuse.
-fn confluent_local(image: &mut Translation<'_>) {
-    let Some(Ok(Endpoints(own))) = image.get("listeners").map(Endpoints::parse) else { return };
+/// Sets the protocols that `confluentinc/confluent-local` defaults to, if the listeners have the
+/// three names that this image uses. They may lack `PLAINTEXT_HOST` if the controller listener is
+/// not named, which Kafka itself would refuse.
+fn confluent_local(translation: &mut Translation<'_>) {
+    let Some(Ok(Endpoints(own))) = translation.get("listeners").map(Endpoints::parse) else {
+        return;
+    };
     let mut names: Vec<&str> = own.iter().map(|one| one.name.as_str()).collect();
     names.sort_unstable();
-    let is_unnamed = image.get("controller.listener.names").is_none();
+    let is_unnamed = translation.get("controller.listener.names").is_none();
     if names == ["CONTROLLER", "PLAINTEXT", "PLAINTEXT_HOST"]
         || (names == ["CONTROLLER", "PLAINTEXT"] && is_unnamed)
     {
         let map = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT";
-        image.set_default("listener.security.protocol.map", map, Origin::Image);
-        image.set_default("controller.listener.names", "CONTROLLER", Origin::Image);
+        translation.set_default("listener.security.protocol.map", map, Origin::Image);
+        translation.set_default("controller.listener.names", "CONTROLLER", Origin::Image);
     }
 }
 
 /// Replaces the ZooKeeper that Testcontainers starts in the broker's container with the broker's
 /// own ZooKeeper service. If a real ZooKeeper runs at that address, other brokers may share it. The
 /// port is then in use, and this broker does not start.
-fn embedded_zookeeper(image: &mut Translation<'_>) {
+fn embedded_zookeeper(translation: &mut Translation<'_>) {
     const VARIABLE: &str = "KAFKA_ZOOKEEPER_CONNECT";
-    let port = image.variable(VARIABLE).and_then(|address| address.strip_prefix("localhost:"));
+    let port =
+        translation.variable(VARIABLE).and_then(|address| address.strip_prefix("localhost:"));
     if let Some(port) = port.filter(|port| port.parse::<u16>().is_ok()) {
-        image.settings.remove("zookeeper.connect");
-        image.set("zookeeper.listener", format!("127.0.0.1:{port}"), VARIABLE);
+        translation.settings.remove("zookeeper.connect");
+        translation.set("zookeeper.listener", format!("127.0.0.1:{port}"), VARIABLE);
     }
 }

@@ -1,4 +1,4 @@
-//! The place of the data in an image.
+//! Chooses the data directory in a container image.
 //!
 //! Each image has its own default for `log.dirs`, and users mount their volumes there. So the
 //! broker looks for the volume.
@@ -19,20 +19,20 @@ const DIRS: [&str; 4] =
 
 /// Sets `log.dirs` to the user's volume, unless it is set. `default` is the directory for a
 /// container without such a volume.
-pub(super) fn choose(image: &mut Translation<'_>, default: &Path) {
-    if image.root().is_none() {
+pub(super) fn choose(translation: &mut Translation<'_>, default: &Path) {
+    if translation.root().is_none() {
         return;
     }
-    let mounts = mounts(image);
+    let mounts = mounts(translation);
     let is_mounted =
         |dir: &Path| has_data(dir) || mounts.iter().any(|mount| dir.starts_with(mount));
     let volumes: Vec<PathBuf> =
-        DIRS.iter().map(|dir| image.path(dir)).filter(|dir| is_mounted(dir)).collect();
+        DIRS.iter().map(|dir| translation.path(dir)).filter(|dir| is_mounted(dir)).collect();
     let volume = volumes.iter().find(|dir| has_data(dir)).or(volumes.first());
     // Bitnami's image always sets `log.dirs`, so `log.dir` has no effect there.
     let is_bitnamis = volume.is_some_and(|dir| dir.ends_with("bitnami/kafka/data"));
-    let single = image.get("log.dir").filter(|_| !is_bitnamis);
-    let named = image.get("log.dirs").or(single).map(str::to_owned);
+    let single = translation.get("log.dir").filter(|_| !is_bitnamis);
+    let named = translation.get("log.dirs").or(single).map(str::to_owned);
     let dirs = named
         .clone()
         .unwrap_or_else(|| volume.map_or(default, PathBuf::as_path).to_string_lossy().into());
@@ -43,7 +43,7 @@ pub(super) fn choose(image: &mut Translation<'_>, default: &Path) {
                 "the volume {dirs} is empty, but {} has the data of an earlier start",
                 default.display()
             );
-            image.problems.push(Problem::error(
+            translation.problems.push(Problem::error(
                 "log.dirs is not set",
                 why,
                 "Set KAFKA_LOG_DIRS to one of them",
@@ -56,21 +56,21 @@ pub(super) fn choose(image: &mut Translation<'_>, default: &Path) {
             );
             let problem = Problem::error(what, why, "Set KAFKA_LOG_DIRS to the volume");
             let severity = if has_data(volume) { Severity::Error } else { Severity::Warning };
-            image.problems.push(problem.with_severity(severity));
+            translation.problems.push(problem.with_severity(severity));
         }
         (named, _) => {
             if named.is_none() {
-                image.set_default("log.dirs", &dirs, Origin::Image);
+                translation.set_default("log.dirs", &dirs, Origin::Image);
             }
             let why = "only a volume there keeps it when the container is removed";
-            image.problems.push(
+            translation.problems.push(
                 Problem::error(what, why, "No action is needed").with_severity(Severity::Info),
             );
         }
     }
     // With several directories, the broker may start without one of them.
     if !dirs.contains(',') {
-        image.problems.extend(unwritable(dirs.as_ref()));
+        translation.problems.extend(unwritable(dirs.as_ref()));
     }
 }
 
@@ -79,10 +79,14 @@ fn has_data(dir: &Path) -> bool {
 }
 
 /// Returns the mount points. A mount on `/` or `/tmp` is not meant for the data.
-fn mounts(image: &Translation<'_>) -> Vec<PathBuf> {
-    let table = std::fs::read_to_string(image.path("/proc/self/mountinfo")).unwrap_or_default();
+fn mounts(translation: &Translation<'_>) -> Vec<PathBuf> {
+    let table =
+        std::fs::read_to_string(translation.path("/proc/self/mountinfo")).unwrap_or_default();
     let points = table.lines().filter_map(|line| line.split(' ').nth(4));
-    points.filter(|point| !["/", "/tmp"].contains(point)).map(|point| image.path(point)).collect()
+    points
+        .filter(|point| !["/", "/tmp"].contains(point))
+        .map(|point| translation.path(point))
+        .collect()
 }
 
 /// The images run as different users, so a volume that was prepared for one of them may belong to

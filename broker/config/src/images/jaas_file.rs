@@ -28,47 +28,47 @@ const MODULES: [(&str, &[&str]); 4] = [
 ];
 
 /// Sets `sasl.jaas.config` of the listeners from the file. Returns whether there is a file.
-pub(super) fn read(image: &mut Translation<'_>) -> bool {
-    let mut listeners = image.listeners();
+pub(super) fn read(translation: &mut Translation<'_>) -> bool {
+    let mut listeners = translation.listeners();
     listeners.retain(|_, protocol| protocol.uses_sasl());
-    let Some((path, variable)) = find(image).filter(|_| !listeners.is_empty()) else {
+    let Some((path, variable)) = find(translation).filter(|_| !listeners.is_empty()) else {
         return false;
     };
-    if !BITNAMI_FILES.iter().any(|file| image.path(file) == path) {
-        bitnami::check_foreign_jaas_file(image, &path);
+    if !BITNAMI_FILES.iter().any(|file| translation.path(file) == path) {
+        bitnami::check_foreign_jaas_file(translation, &path);
     }
-    let Some(text) = image.read(&path, variable) else { return true };
+    let Some(text) = translation.read(&path, variable) else { return true };
     let refuse = |why: String, remedy| {
         Problem::error(format!("the JAAS file {}", path.display()), why, remedy)
     };
     let Some(sections) = parse(&text) else {
         let example = "Example: KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_ada=\"a password\"; };";
-        image.problems.push(refuse("its syntax is invalid".into(), example));
+        translation.problems.push(refuse("its syntax is invalid".into(), example));
         return true;
     };
     for name in listeners.keys() {
-        reject_stored_users(image, name);
+        reject_stored_users(translation, name);
         let own = sections.get(&format!("{}.KafkaServer", name.as_str().to_ascii_lowercase()));
         for entry in own.or_else(|| sections.get("KafkaServer")).into_iter().flatten() {
             let module = &entry.module;
             let Some((_, mechanisms)) = MODULES.iter().find(|(class, _)| module.ends_with(class))
             else {
                 let why = format!("Sapwood cannot load the Java class {module}");
-                image.problems.push(refuse(why, "Use one of Kafka's own login modules"));
+                translation.problems.push(refuse(why, "Use one of Kafka's own login modules"));
                 continue;
             };
-            let line = match expanded(image, entry) {
+            let line = match expanded(translation, entry) {
                 Ok(entry) => entry.to_line(),
                 Err(property) => {
                     let why = format!("the placeholder ${{{property}}} has no value");
                     let remedy = "Add -DNAME=VALUE to KAFKA_OPTS, without quotation marks, or write the value in the file";
-                    image.problems.push(refuse(why, remedy));
+                    translation.problems.push(refuse(why, remedy));
                     continue;
                 }
             };
             for mechanism in *mechanisms {
                 let key = name.key(&format!("{mechanism}.sasl.jaas.config"));
-                image.set_default(&key, &line, Origin::Environment(variable.into()));
+                translation.set_default(&key, &line, Origin::Environment(variable.into()));
             }
         }
     }
@@ -76,34 +76,35 @@ pub(super) fn read(image: &mut Translation<'_>) -> bool {
 }
 
 /// Keeps stored users from using PLAIN, as in Kafka, even if the file has no entry for PLAIN.
-fn reject_stored_users(image: &mut Translation<'_>, listener: &ListenerName) {
+fn reject_stored_users(translation: &mut Translation<'_>, listener: &ListenerName) {
     const KEY: &str = "sasl.plain.stored.users.enable";
-    if image.get(KEY).is_none() {
-        image.set_default(&listener.key(KEY), "false", Origin::Image);
+    if translation.get(KEY).is_none() {
+        translation.set_default(&listener.key(KEY), "false", Origin::Image);
     }
 }
 
 /// Replaces the placeholders in the values of an entry. The error is a system property that has no
 /// value.
-fn expanded<'e>(image: &Translation<'_>, entry: &'e Jaas) -> Result<Jaas, &'e str> {
+fn expanded<'e>(translation: &Translation<'_>, entry: &'e Jaas) -> Result<Jaas, &'e str> {
     let mut options = BTreeMap::new();
     for (name, value) in &entry.options {
-        options.insert(name.clone(), java_options::expand(image, value)?);
+        options.insert(name.clone(), java_options::expand(translation, value)?);
     }
     Ok(Jaas { module: entry.module.clone(), options })
 }
 
 /// Returns the file, and the variable that names it.
-fn find(image: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
-    let mounted = BITNAMI_FILES.iter().map(|path| image.path(path)).find(|path| path.exists());
-    let named = java_options::property(image, PROPERTY).map(|(path, variable)| {
+fn find(translation: &Translation<'_>) -> Option<(PathBuf, &'static str)> {
+    let mounted =
+        BITNAMI_FILES.iter().map(|path| translation.path(path)).find(|path| path.exists());
+    let named = java_options::property(translation, PROPERTY).map(|(path, variable)| {
         (path.trim_matches(['=', '"', '\'']).trim_start_matches("file:"), variable)
     });
     // Older releases of Bitnami's image created their file from variables, and Compose files still
     // name it.
     let named = named.filter(|(path, _)| !BITNAMI_FILES.contains(path));
     let named = named.map(|(path, variable)| (PathBuf::from(path), variable));
-    named.or_else(|| Some((mounted.filter(|_| image.root().is_some())?, "KAFKA_OPTS")))
+    named.or_else(|| Some((mounted.filter(|_| translation.root().is_some())?, "KAFKA_OPTS")))
 }
 
 /// Returns the entries of each section. `None` if the syntax is invalid.

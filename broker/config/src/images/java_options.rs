@@ -17,9 +17,12 @@ pub(super) const VARIABLES: [&str; 10] = [
 ];
 
 /// Returns the value of a system property, and the variable that sets it.
-pub(super) fn property<'a>(image: &Translation<'a>, name: &str) -> Option<(&'a str, &'static str)> {
+pub(super) fn property<'a>(
+    translation: &Translation<'a>,
+    name: &str,
+) -> Option<(&'a str, &'static str)> {
     VARIABLES.into_iter().find_map(|variable| {
-        let value = image.variable(variable)?.split_whitespace().rev().find_map(|word| {
+        let value = translation.variable(variable)?.split_whitespace().rev().find_map(|word| {
             let option = word.trim_start_matches(['"', '\'']);
             option.strip_prefix("-D")?.strip_prefix(name)?.strip_prefix('=')
         })?;
@@ -28,10 +31,10 @@ pub(super) fn property<'a>(image: &Translation<'a>, name: &str) -> Option<(&'a s
 }
 
 /// Returns each option without its value, and the variable that has it.
-pub(super) fn names<'a>(image: &Translation<'a>) -> Vec<(&'a str, &'static str)> {
+pub(super) fn names<'a>(translation: &Translation<'a>) -> Vec<(&'a str, &'static str)> {
     let mut names = Vec::new();
     for variable in VARIABLES {
-        for word in image.variable(variable).unwrap_or_default().split_whitespace() {
+        for word in translation.variable(variable).unwrap_or_default().split_whitespace() {
             let name = word.split_once('=').map_or(word, |(name, _)| name);
             names.push((name.trim_matches(['"', '\'']), variable));
         }
@@ -41,7 +44,7 @@ pub(super) fn names<'a>(image: &Translation<'a>) -> Vec<(&'a str, &'static str)>
 
 /// Replaces each `${name}` with that system property, as Java does in a JAAS file. The error is a
 /// name that has no value.
-pub(super) fn expand<'t>(image: &Translation<'_>, text: &'t str) -> Result<String, &'t str> {
+pub(super) fn expand<'t>(translation: &Translation<'_>, text: &'t str) -> Result<String, &'t str> {
     let mut expanded = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
@@ -51,7 +54,7 @@ pub(super) fn expand<'t>(image: &Translation<'_>, text: &'t str) -> Result<Strin
         let is_plain = |value: &&str| !value.is_empty() && !value.contains(['"', '\'']);
         let value = match name {
             "/" => Some("/"),
-            _ => property(image, name).map(|(value, _)| value).filter(is_plain),
+            _ => property(translation, name).map(|(value, _)| value).filter(is_plain),
         };
         expanded.push_str(before);
         expanded.push_str(value.ok_or(name)?);

@@ -64,10 +64,10 @@ fn mounted_files(root: &Path) -> impl Iterator<Item = PathBuf> {
         // The attempt to read it reports this error.
         Err(error) => error.kind() == std::io::ErrorKind::PermissionDenied,
     };
-    MOUNTED_FILES.iter().map(move |path| below(root, path)).filter(is_mounted)
+    MOUNTED_FILES.iter().map(move |path| under_root(root, path)).filter(is_mounted)
 }
 
-fn below(root: &Path, path: &str) -> PathBuf {
+fn under_root(root: &Path, path: &str) -> PathBuf {
     root.join(path.trim_start_matches('/'))
 }
 
@@ -112,7 +112,7 @@ impl<'a> Translation<'a> {
 
     /// Returns a path of the images, below their root.
     fn path(&self, path: &str) -> PathBuf {
-        below(self.root().unwrap_or(Path::new("/")), path)
+        under_root(self.root().unwrap_or(Path::new("/")), path)
     }
 
     fn get(&self, key: &str) -> Option<&str> {

@@ -1,5 +1,5 @@
-//! The parts of a JVM that monitoring connects to: Java agents and JMX. Each is served, or named in
-//! a warning.
+//! The parts of a JVM that monitoring connects to: Java agents and JMX. The broker serves the port
+//! of a JMX exporter itself, and warns about the others.
 
 use super::{Translation, java_options};
 use crate::layers::Origin;
@@ -13,19 +13,19 @@ const JMX_OPTION: &str = "-Dcom.sun.management.jmxremote.port=";
 const JMX_VARIABLES: [&str; 2] = ["JMX_PORT", "KAFKA_JMX_PORT"];
 
 /// Serves the port of Prometheus' JMX exporter, and warns of all other agents and ports.
-pub(super) fn translate(image: &mut Translation<'_>) {
+pub(super) fn translate(translation: &mut Translation<'_>) {
     for variable in JMX_VARIABLES {
-        if let Some(port) = image.variable(variable) {
-            image.warn(no_jmx(format!("{variable}={port}")));
+        if let Some(port) = translation.variable(variable) {
+            translation.warn(no_jmx(format!("{variable}={port}")));
         }
     }
     for variable in java_options::VARIABLES {
-        for word in image.variable(variable).unwrap_or_default().split_whitespace() {
+        for word in translation.variable(variable).unwrap_or_default().split_whitespace() {
             let option = word.trim_matches(['"', '\'']);
             if option.starts_with(JMX_OPTION) {
-                image.warn(no_jmx(format!("{option} in {variable}")));
+                translation.warn(no_jmx(format!("{option} in {variable}")));
             } else if AGENT_OPTIONS.iter().any(|prefix| option.starts_with(*prefix)) {
-                replace_agent(image, option, variable);
+                replace_agent(translation, option, variable);
             }
         }
     }
@@ -36,7 +36,7 @@ fn no_jmx(what: String) -> Problem {
     Problem::error(what, "Sapwood has no JMX, so nothing can connect to this port", remedy)
 }
 
-fn replace_agent(image: &mut Translation<'_>, option: &str, variable: &str) {
+fn replace_agent(translation: &mut Translation<'_>, option: &str, variable: &str) {
     // The arguments may contain a password, so messages leave them out.
     let (agent, arguments) = option.split_once('=').unwrap_or((option, ""));
     let what = format!("{agent} in {variable}");
@@ -44,21 +44,21 @@ fn replace_agent(image: &mut Translation<'_>, option: &str, variable: &str) {
     let is_exporter = name.contains("prometheus") || name.contains("jmx_exporter");
     let Some((address, file)) = address_and_file(arguments).filter(|_| is_exporter) else {
         let remedy = "Remove it. Metrics are on metrics.listener or http.listener";
-        image.warn(Problem::error(what, "Sapwood cannot run a Java agent", remedy));
+        translation.warn(Problem::error(what, "Sapwood cannot run a Java agent", remedy));
         return;
     };
-    if is_served(image, address.port) {
+    if is_served(translation, address.port) {
         return;
     }
-    if image.get(KEY).is_some() {
+    if translation.get(KEY).is_some() {
         let why = format!("{KEY} is set, so port {} is not served", address.port);
-        image.warn(Problem::error(what, why, format!("Remove the agent, or {KEY}")));
-    } else if may_be_protected(image, file) {
+        translation.warn(Problem::error(what, why, format!("Remove the agent, or {KEY}")));
+    } else if may_be_protected(translation, file) {
         let why = format!("port {} is not served: {file} may require a login or TLS", address.port);
         let remedy = format!("Use http.listener, or set {KEY}={address} to serve it without them");
-        image.warn(Problem::error(what, why, remedy));
+        translation.warn(Problem::error(what, why, remedy));
     } else {
-        image.set_default(KEY, address.to_string(), Origin::Environment(variable.into()));
+        translation.set_default(KEY, address.to_string(), Origin::Environment(variable.into()));
     }
 }
 
@@ -74,18 +74,18 @@ fn address_and_file(arguments: &str) -> Option<(HostPort, &str)> {
 }
 
 /// Returns whether the configuration already serves metrics on this port.
-fn is_served(image: &Translation<'_>, port: u16) -> bool {
-    let address = |key: &str| HttpListener::parse(image.get(key)?).ok()?.address;
+fn is_served(translation: &Translation<'_>, port: u16) -> bool {
+    let address = |key: &str| HttpListener::parse(translation.get(key)?).ok()?.address;
     [KEY, "http.listener"].into_iter().filter_map(address).any(|address| address.port == port)
 }
 
 /// Returns whether the exporter's file may restrict who gets the metrics. The file is often
 /// missing, because it was part of the user's image. In that case, the port of a cluster with
 /// access control lists stays closed.
-fn may_be_protected(image: &Translation<'_>, file: &str) -> bool {
-    let path = if file.starts_with('/') { image.path(file) } else { file.into() };
+fn may_be_protected(translation: &Translation<'_>, file: &str) -> bool {
+    let path = if file.starts_with('/') { translation.path(file) } else { file.into() };
     let Ok(text) = std::fs::read_to_string(path) else {
-        return image.get("authorizer.class.name").is_some_and(|class| !class.is_empty());
+        return translation.get("authorizer.class.name").is_some_and(|class| !class.is_empty());
     };
     text.split_once("httpServer")
         .is_some_and(|(_, rest)| rest.contains("authentication") || rest.contains("ssl"))

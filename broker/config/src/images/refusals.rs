@@ -10,7 +10,7 @@ use crate::problem::Problem;
 /// Parts of the keys that decide who may do what.
 const ACCESS_KEYS: [&str; 5] = ["allow.everyone", "authorizer.", "sasl.", "ssl.", "super.users"];
 
-/// Parts of the keys for listeners, cluster membership and the place of the data.
+/// Parts of the keys for listeners, cluster membership and the data directories.
 const CLUSTER_KEYS: [&str; 6] =
     ["listener", "controller.quorum", "node.id", "process.roles", "log.dir", "security."];
 
@@ -70,12 +70,16 @@ pub(crate) fn conflict(
 
 /// Refuses a variable such as `KAFKA_SSL_CLIENT_AUTH` beside `KAFKA_CFG_LISTENERS`. Only Bitnami's
 /// image understands the latter, and it ignores the former.
-pub(super) fn check_ignored_by_bitnami(image: &mut Translation<'_>) {
+pub(super) fn check_ignored_by_bitnami(translation: &mut Translation<'_>) {
     // The image accepts this key with either prefix.
     const ALIAS: &str = "ssl.endpoint.identification.algorithm";
-    let is_secured = image.get("authorizer.class.name").is_some_and(|class| !class.is_empty())
-        || image.listeners().values().any(|protocol| protocol.uses_tls() || protocol.uses_sasl());
-    if !is_secured || image.variable("KAFKA_CFG_LISTENERS").is_none() {
+    let is_secured =
+        translation.get("authorizer.class.name").is_some_and(|class| !class.is_empty())
+            || translation
+                .listeners()
+                .values()
+                .any(|protocol| protocol.uses_tls() || protocol.uses_sasl());
+    if !is_secured || translation.variable("KAFKA_CFG_LISTENERS").is_none() {
         return;
     }
     let is_for_access = |key: &&String| {
@@ -84,75 +88,87 @@ pub(super) fn check_ignored_by_bitnami(image: &mut Translation<'_>) {
             && matches!(classify(key), KeyKind::Broker(_) | KeyKind::Listener(_))
     };
     let ignored = |key: &String| {
-        let variable = image.variable_of(key).filter(|name| !name.starts_with(BITNAMI_PREFIX))?;
+        let variable =
+            translation.variable_of(key).filter(|name| !name.starts_with(BITNAMI_PREFIX))?;
         let own = format!("{BITNAMI_PREFIX}{}", variable.strip_prefix(KAFKA_PREFIX)?);
         let why = "Bitnami's image ignores it, and would admit other clients";
         let remedy = format!("Remove it, or rename it to {own}");
-        image.variable(&own).is_none().then(|| Problem::error(variable, why, remedy))
+        translation.variable(&own).is_none().then(|| Problem::error(variable, why, remedy))
     };
     let problems: Vec<Problem> =
-        image.settings.keys().filter(is_for_access).filter_map(ignored).collect();
-    image.problems.extend(problems);
+        translation.settings.keys().filter(is_for_access).filter_map(ignored).collect();
+    translation.problems.extend(problems);
 }
 
 /// Refuses a mounted configuration file that the broker would not read.
-pub(super) fn check_mounted_files(image: &mut Translation<'_>) {
+pub(super) fn check_mounted_files(translation: &mut Translation<'_>) {
     const MOVED: &str = "KAFKA_MOUNTED_CONF_DIR";
-    if image.variable(MOVED).is_some_and(|dir| !dir.ends_with("/bitnami/kafka/config")) {
+    if translation.variable(MOVED).is_some_and(|dir| !dir.ends_with("/bitnami/kafka/config")) {
         let remedy = "Remove it, and mount the files in /bitnami/kafka/config";
-        image.problems.push(Problem::error(MOVED, "Sapwood does not read that directory", remedy));
+        translation.problems.push(Problem::error(
+            MOVED,
+            "Sapwood does not read that directory",
+            remedy,
+        ));
     }
-    let mut files = image.root().into_iter().flat_map(mounted_files);
+    let mut files = translation.root().into_iter().flat_map(mounted_files);
     let Some(first) = files.next() else { return };
     for other in files.filter(|other| std::fs::read(other).ok() != std::fs::read(&first).ok()) {
         let what = format!("{} and {} differ", first.display(), other.display());
         let why = "the broker reads only one configuration file";
-        image.problems.push(Problem::error(what, why, "Mount only one of them"));
+        translation.problems.push(Problem::error(what, why, "Mount only one of them"));
     }
 }
 
 /// Refuses options for the JVM without which the broker would admit more clients.
-pub(super) fn check_java_options(image: &mut Translation<'_>) {
+pub(super) fn check_java_options(translation: &mut Translation<'_>) {
     for variable in java_options::VARIABLES {
-        let options = image.variable(variable).unwrap_or_default();
+        let options = translation.variable(variable).unwrap_or_default();
         for option in REVOCATION_OPTIONS.iter().filter(|option| options.contains(**option)) {
-            image.problems.push(Problem::error(
+            translation.problems.push(Problem::error(
                 format!("{option} in {variable}"),
                 "Sapwood does not check whether a certificate is revoked",
                 "Remove the option, and deny revoked principals with ACLs",
             ));
         }
     }
-    check_option_files(image);
-    check_tls_properties(image);
+    check_option_files(translation);
+    check_tls_properties(translation);
 }
 
 /// Refuses a file of further options beside a secured listener, because it could hold any of them.
-fn check_option_files(image: &mut Translation<'_>) {
-    if !image.listeners().values().any(|protocol| protocol.uses_tls() || protocol.uses_sasl()) {
+fn check_option_files(translation: &mut Translation<'_>) {
+    if !translation.listeners().values().any(|protocol| protocol.uses_tls() || protocol.uses_sasl())
+    {
         return;
     }
-    for (option, variable) in java_options::names(image) {
+    for (option, variable) in java_options::names(translation) {
         if option.starts_with('@') || option == "-XX:VMOptionsFile" {
             let why = "Sapwood does not read that file, whose options may decide who gets in";
             let remedy = format!("Write its options in {variable} instead");
-            image.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
+            translation.problems.push(Problem::error(
+                format!("{option} in {variable}"),
+                why,
+                remedy,
+            ));
         }
     }
 }
 
-fn check_tls_properties(image: &mut Translation<'_>) {
-    let mut listeners = image.listeners();
+fn check_tls_properties(translation: &mut Translation<'_>) {
+    let mut listeners = translation.listeners();
     listeners.retain(|_, protocol| protocol.uses_tls());
     if listeners.is_empty() {
         return;
     }
-    for (option, variable) in java_options::names(image) {
+    for (option, variable) in java_options::names(translation) {
         let Some(property) = option.strip_prefix("-D") else { continue };
         let is_among =
             |prefixes: &[&str]| prefixes.iter().any(|prefix| property.starts_with(prefix));
         let remedy = match TLS_PROPERTIES.iter().find(|(name, _)| *name == property) {
-            Some((_, key)) if listeners.keys().any(|name| image.get_for(name, key).is_none()) => {
+            Some((_, key))
+                if listeners.keys().any(|name| translation.get_for(name, key).is_none()) =>
+            {
                 format!("Set {key} instead")
             }
             None if is_among(&TLS_PREFIXES) && !is_among(&HARMLESS_PREFIXES) => {
@@ -162,6 +178,6 @@ fn check_tls_properties(image: &mut Translation<'_>) {
             _ => continue,
         };
         let why = "Sapwood has no JVM, so its TLS listeners would ignore this option";
-        image.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
+        translation.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
     }
 }

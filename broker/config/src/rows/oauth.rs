@@ -20,7 +20,7 @@ const TOKEN_VALIDATORS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator",
 ];
 /// Kafka's own classes that log in with a token.
-const LOGINS: &[&str] = &[
+const LOGIN_HANDLERS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
 ];
@@ -72,7 +72,7 @@ section! {
         /// validates tokens with a provider's keys.
         "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
         /// A plug-in for SASL logins.
-        "sasl.login.callback.handler.class": Class = null, Check::AnyCase(LOGINS), READ_ONLY, BUILT_IN_LOGIN;
+        "sasl.login.callback.handler.class": Class = null, Check::AnyCase(LOGIN_HANDLERS), READ_ONLY, BUILT_IN_LOGIN;
         /// A plug-in that fetches OAuth tokens.
         "sasl.oauthbearer.jwt.retriever.class": Class = "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", Check::AnyCase(RETRIEVERS), READ_ONLY, BUILT_IN_LOGIN;
         /// A plug-in that validates OAuth tokens.

@@ -37,7 +37,7 @@ const STRICTER: &[(&str, &[&str], &str)] = &[
     ("socket.send.buffer.bytes", &["-2"], FAILS_IN_KAFKA),
 ];
 
-/// The words that mark a key about security, cluster membership or the place of the data.
+/// The words that mark a key about security, cluster membership or the data directories.
 const SENSITIVE_WORDS: &str = "ssl sasl security authorizer principal acl users policy listener listeners voters id roles dir dirs";
 
 /// The beginnings of the sensitive keys whose values are all ignored, and why that is safe.

@@ -13,7 +13,7 @@ use protocol::acl::{PatternType, ResourceType};
 
 use super::context::{PageContext, PageError};
 use super::controls::badge;
-use super::layout::{in_path, layout, scrolling_table};
+use super::layout::{layout, percent_encode, scrolling_table};
 use super::numbers;
 use super::topic::heading;
 use crate::query::sentence;
@@ -25,7 +25,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let cluster_query = context.begin_query().await?;
     let admin = &cluster_query.admin;
     let any = AclFilter::default();
-    let part = context.fields.text("q").trim();
+    let substring = context.fields.text("q").trim();
     let (all_users, all_acls, all_quotas) = Box::pin(join3(
         cluster_query.call(admin.describe_users(&[])),
         cluster_query.call(admin.describe_acls(&any)),
@@ -41,15 +41,15 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
             p { "You are logged in as " code { (context.user.principal) } @if super_users.contains(&&*context.user.principal) { ", a super user" } "." }
         }
         form.filter method="get" action="/access" role="search" {
-            input type="search" name="q" value=(part) placeholder="Part of a user or resource" aria-label="Part of a user or resource";
+            input type="search" name="q" value=(substring) placeholder="Part of a user or resource" aria-label="Part of a user or resource";
             button { "Filter" }
         }
         h2 { "Users" }
-        (section(all_users.map(|all| users(all, part))))
+        (section(all_users.map(|all| users(all, substring))))
         h2 { "Access control lists" }
-        (acl_section(&context, all_acls, part))
+        (acl_section(&context, all_acls, substring))
         h2 { "Quotas" }
-        (section(all_quotas.map(|all| quotas(all, part))))
+        (section(all_quotas.map(|all| quotas(all, substring))))
         p { "The " a href="/clients" { "Clients page" } " shows how much of each quota is used." }
         h2 { "On the command line" }
         pre.command { "sapwood user create NAME\nsapwood acl create --allow NAME --operation read --topic TOPIC\nsapwood quota --help" }
@@ -80,9 +80,9 @@ pub(super) async fn of_topic(
     Ok(layout(&name, "/topics", &content))
 }
 
-fn acl_section(context: &PageContext, all: Result<Vec<Acl>, Error>, part: &str) -> Markup {
+fn acl_section(context: &PageContext, all: Result<Vec<Acl>, Error>, substring: &str) -> Markup {
     if context.broker.authorizer().is_some() {
-        return section(all.map(|all| acls(all, part)));
+        return section(all.map(|all| acls(all, substring)));
     }
     html! { p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." } }
 }
@@ -103,11 +103,11 @@ fn table(label: &str, columns: &[&str], rows: &[Markup]) -> Markup {
     }
 }
 
-fn users(mut users: ItemResults<String, Credentials>, part: &str) -> Markup {
-    users.retain(|(name, _)| name.contains(part.trim_start_matches("User:")));
+fn users(mut users: ItemResults<String, Credentials>, substring: &str) -> Markup {
+    users.retain(|(name, _)| name.contains(substring.trim_start_matches("User:")));
     let row = |(name, credentials): &(String, Result<Credentials, Error>)| {
         html! {
-            td.name { a href={ "/access?q=" (in_path(name)) } { (name) } }
+            td.name { a href={ "/access?q=" (percent_encode(name)) } { (name) } }
             td { @for (hash, _) in credentials.iter().flatten() { span.state { (hash.mechanism()) } " " } }
         }
     };
@@ -117,8 +117,8 @@ fn users(mut users: ItemResults<String, Credentials>, part: &str) -> Markup {
     }
 }
 
-fn acls(mut acls: Vec<Acl>, part: &str) -> Markup {
-    acls.retain(|acl| acl.principal.contains(part) || acl.name.contains(part));
+fn acls(mut acls: Vec<Acl>, substring: &str) -> Markup {
+    acls.retain(|acl| acl.principal.contains(substring) || acl.name.contains(substring));
     acls.sort_by(|a, b| a.principal.cmp(&b.principal).then_with(|| a.cmp(b)));
     let row = |acl: &Acl| {
         html! {
@@ -134,14 +134,14 @@ fn acls(mut acls: Vec<Acl>, part: &str) -> Markup {
     table("Access control lists", &columns, &acls.iter().map(row).collect::<Vec<_>>())
 }
 
-fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, part: &str) -> Markup {
+fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, substring: &str) -> Markup {
     let mut rows = Vec::new();
     for (entity, values) in quotas {
         let names = entity
             .iter()
             .map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("(default)")));
         let entity = names.collect::<Vec<_>>().join(", ");
-        for (key, value) in values.iter().filter(|_| entity.contains(part)) {
+        for (key, value) in values.iter().filter(|_| entity.contains(substring)) {
             let limit = if key.ends_with("byte_rate") {
                 numbers::bytes_per_second(*value as f32)
             } else {

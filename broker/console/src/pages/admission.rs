@@ -15,11 +15,11 @@ use super::add_security_headers;
 use super::context::PageError;
 use crate::state::Console;
 
-/// The reservation for a request or a stream, besides its records: its head, its queries, and its
-/// connections to the brokers.
+/// The reservation for a request or a stream, besides its records: its headers, its queries, and
+/// its connections to the brokers.
 const REQUEST_BYTES: usize = 256 << 10;
 
-/// Refuses the request of a tenant that holds too much, and reserves memory for any other.
+/// Refuses the request of a tenant without headroom, and reserves memory for any other.
 pub(crate) async fn admit(
     State(console): State<Console>,
     request: Request,
@@ -42,7 +42,7 @@ pub(crate) async fn admit(
     }
 }
 
-/// Returns the page for a tenant that holds too much.
+/// Returns the page for a tenant without headroom.
 pub(super) fn refusal() -> PageError {
     let why = "Your pages, searches, live views and downloads take your share of client.memory.max.bytes. \
                Close one, or try again later.";
@@ -59,7 +59,7 @@ async fn reserve_response(
     if response.body().size_hint().exact().is_none() {
         return Some(response.map(|body| reserve_stream(body, allowance, request)));
     }
-    let (head, body) = response.into_parts();
+    let (parts, body) = response.into_parts();
     let page = to_bytes(body, usize::MAX).await.expect("the page is in memory");
     drop(request);
     let reservation = if page.len() <= REQUEST_BYTES {
@@ -67,7 +67,7 @@ async fn reserve_response(
     } else {
         allowance.try_reserve(page.len())?
     };
-    Some(Response::from_parts(head, Body::from(reservation.attach(page))))
+    Some(Response::from_parts(parts, Body::from(reservation.attach(page))))
 }
 
 /// Reserves memory for each chunk of a stream until it is sent, and for the request until the

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use protocol::ids::NodeId;
 use raft::ReplicaInfo;
 
-use super::layout::{in_path, layout, scrolling_table};
+use super::layout::{layout, percent_encode, scrolling_table};
 use super::numbers;
 use super::viewer::Viewer;
 use super::widgets::{badge, fullness, health, or_dash, overloaded, size};
@@ -122,7 +122,7 @@ pub(super) fn unhealthy(
     let body = html! {
         @for (one, partition) in &shown {
             tr {
-                td.name { a href={ "/topics/" (in_path(&one.id.topic)) } { (one.id) } }
+                td.name { a href={ "/topics/" (percent_encode(&one.id.topic)) } { (one.id) } }
                 td { (health(Some(one.condition))) }
                 td { (nodes(partition.leader.as_slice())) }
                 td.wide { (nodes(&partition.replicas)) }
@@ -155,10 +155,10 @@ fn controllers(snapshot: &ClusterSnapshot) -> Markup {
     let status_of =
         |id| html! { @if let Some(member) = snapshot.member(id) { (status(snapshot, member)) } };
     let body = html! {
-        @for (one, part) in voters.chain(observers) {
+        @for (one, role) in voters.chain(observers) {
             tr {
                 td { (one.id) }
-                td { (part) @if snapshot.is_down(one.id) { " " (status_of(one.id)) } }
+                td { (role) @if snapshot.is_down(one.id) { " " (status_of(one.id)) } }
                 td.number { (behind(one, end)) }
                 td.number { (last_contact(one, quorum.leader)) }
             }

@@ -20,14 +20,14 @@ const TOPICS_MAX: usize = 3;
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let cluster_query = context.begin_query().await?;
     let fields = &context.fields;
-    let part = fields.text("q").trim();
+    let substring = fields.text("q").trim();
     let wants_all = fields.get("all").is_some();
     let mut all = of_topic(&cluster_query, fields.get("topic").map(str::trim)).await;
     all.retain(|activity| {
         (wants_all || activity.is_notable())
             && [&activity.client_id, &activity.principal, &activity.address, &activity.software]
                 .iter()
-                .any(|name| name.contains(part))
+                .any(|name| name.contains(substring))
     });
     let mut usage = if context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME)
     {
@@ -42,7 +42,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let content = html! {
         h1 { "Clients" }
         form.filter method="get" role="search" {
-            input type="search" name="q" value=(part) placeholder="Client id, user or address" aria-label="Part of a client id, a user or an address";
+            input type="search" name="q" value=(substring) placeholder="Client id, user or address" aria-label="Part of a client id, a user or an address";
             input type="search" name="topic" value=(fields.text("topic")) placeholder="Topic" aria-label="Topic";
             label { input type="checkbox" name="all" value="1" checked[wants_all]; " Show clients without records" }
             button { "Filter" }

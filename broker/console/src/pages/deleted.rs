@@ -8,20 +8,20 @@ use protocol::ids::{TimestampMs, TopicId};
 use super::context::{PageContext, PageError, with_notes};
 use super::controls::on_cluster;
 use super::form::{Done, Form};
-use super::layout::{in_path, scrolling_table};
+use super::layout::{percent_encode, scrolling_table};
 use super::widgets::title;
 use super::{numbers, paging, words};
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let cluster_query = context.begin_query().await?;
     let mut all = cluster_query.call(cluster_query.admin.deleted_topics()).await?;
-    let part = context.fields.text("q").trim();
-    all.retain(|topic| topic.name.contains(part));
+    let substring = context.fields.text("q").trim();
+    all.retain(|topic| topic.name.contains(substring));
     all.sort_by(|one, other| (other.deleted_at, &one.name).cmp(&(one.deleted_at, &other.name)));
     let (topics, links) = paging::page(
         &all,
         context.fields.text("page"),
-        &format!("/deleted-topics?q={}&page=", in_path(part)),
+        &format!("/deleted-topics?q={}&page=", percent_encode(substring)),
     );
     let head = html! {
         th scope="col" { "Topic" }
@@ -49,7 +49,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let content = html! {
         (title("/topics", "Topics", "Deleted topics"))
         form.filter method="get" role="search" {
-            input type="search" name="q" value=(part) placeholder="Part of a name" aria-label="Part of a name";
+            input type="search" name="q" value=(substring) placeholder="Part of a name" aria-label="Part of a name";
             button { "Filter" }
         }
         @if topics.is_empty() { p.quiet { "There are no deleted topics to show." } } @else { (scrolling_table("Deleted topics", &head, &body)) (links) }
@@ -80,7 +80,7 @@ pub(super) async fn undelete(form: Form) -> Redirect {
         let message = format!(
             "Undeleted topic {name}. Its retention.ms applies again in an hour, or when you change it."
         );
-        Ok(Done { message, next: format!("/topics?q={}", in_path(name)) })
+        Ok(Done { message, next: format!("/topics?q={}", percent_encode(name)) })
     };
     form.finish("/deleted-topics", change).await
 }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use server::access::requesters::{Action, Requested};
 use server::logs::notices::Notice;
 
-use super::layout::{in_path, layout, scrolling_table, starting};
+use super::layout::{layout, percent_encode, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::badge;
 use super::words::{self, agree, count};
@@ -90,7 +90,11 @@ pub(super) async fn page(
             .map(|(at, described)| (at, described, None)),
     );
     rows.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
-    let address = format!("/events?q={}&kind={}&page=", in_path(&params.q), in_path(&params.kind));
+    let address = format!(
+        "/events?q={}&kind={}&page=",
+        percent_encode(&params.q),
+        percent_encode(&params.kind)
+    );
     let (rows, links) = super::paging::page(&rows, &params.page, &address);
     let content = html! {
         h1 { "Events" }
@@ -253,14 +257,14 @@ fn of_partitions(change: PartitionChange, number: usize) -> (&'static str, bool,
 fn owner(resource: &ConfigResource, viewer: &Viewer) -> Option<(String, bool)> {
     let name = &*resource.name;
     let cluster = (ResourceType::Cluster, CLUSTER_NAME);
-    let (owner, (guarded, guarded_name)) = match resource.kind {
+    let (owner, (resource_type, resource_name)) = match resource.kind {
         ResourceKind::Topic => (format!("topic {name}"), (ResourceType::Topic, name)),
         ResourceKind::Group => (format!("group {name}"), (ResourceType::Group, name)),
         ResourceKind::Broker if name.is_empty() => ("all brokers".to_owned(), cluster),
         ResourceKind::Broker => (format!("broker {name}"), cluster),
         ResourceKind::ClientMetrics => ("a client metrics subscription".to_owned(), cluster),
     };
-    let may = |operation| viewer.may(operation, guarded, guarded_name);
+    let may = |operation| viewer.may(operation, resource_type, resource_name);
     may(Operation::Describe).then(|| (owner, may(Operation::DescribeConfigs)))
 }
 

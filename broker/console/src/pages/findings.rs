@@ -39,7 +39,9 @@ pub(super) async fn with_banner(
         snapshot.work(broker, || diagnose(&snapshot, &|topic| viewer.may_name_topic(topic)))
     });
     let pipelines = Pipelines::evaluate(broker, &facts, &viewer);
-    BANNER.scope(banner(&pipelines.after(findings.unwrap_or_default())), next.run(request)).await
+    BANNER
+        .scope(banner(&pipelines.merged_with(findings.unwrap_or_default())), next.run(request))
+        .await
 }
 
 fn banner(findings: &[Finding]) -> Markup {

@@ -55,8 +55,8 @@ impl FromRequest<Console> for Form {
     async fn from_request(request: Request, console: &Console) -> Result<Self, PageError> {
         let (mut parts, body) = request.into_parts();
         let context = PageContext::from_request_parts(&mut parts, console).await?;
-        let announced = body.size_hint().exact().and_then(|bytes| usize::try_from(bytes).ok());
-        let bytes = announced.unwrap_or(BODY_BYTES_MAX).min(BODY_BYTES_MAX);
+        let content_length = body.size_hint().exact().and_then(|bytes| usize::try_from(bytes).ok());
+        let bytes = content_length.unwrap_or(BODY_BYTES_MAX).min(BODY_BYTES_MAX);
         // The body is copied into its fields.
         let reservation = context.allowance.try_reserve(2 * bytes).ok_or_else(refusal)?;
         let body = timeout(BODY_WAIT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
@@ -141,8 +141,8 @@ pub(super) async fn with_result(
 }
 
 fn explain(error: &Error) -> String {
-    let is_open = error.kind() == Kind::Unreachable
+    let is_outcome_unknown = error.kind() == Kind::Unreachable
         || error.code() == Some(protocol::ErrorCode::RequestTimedOut);
     let advice = " The change may still take effect. The overview shows whether a broker or the controller is missing.";
-    sentence(error) + if is_open { advice } else { "" }
+    sentence(error) + if is_outcome_unknown { advice } else { "" }
 }

@@ -18,7 +18,7 @@ use super::chart::{Line, chart};
 use super::context::{PageContext, PageError, with_notes};
 use super::controls::{badge, tabs};
 use super::form::{Done, Form};
-use super::layout::{in_path, scrolling_table};
+use super::layout::{percent_encode, scrolling_table};
 use super::record_query::repeat;
 use super::widgets::title;
 use super::{groups, numbers, paging, queue, topology};
@@ -50,7 +50,7 @@ pub(super) async fn page(
     let address = |list: &str| {
         let others: Vec<_> =
             ["topics", "offsets", "members"].into_iter().filter(|other| *other != list).collect();
-        format!("/groups/{}?{}{list}=", in_path(&name), repeat(&context.fields, &others))
+        format!("/groups/{}?{}{list}=", percent_encode(&name), repeat(&context.fields, &others))
     };
     let mut backlogs = Vec::from_iter(&group.backlogs);
     backlogs.sort_by_key(|backlog| std::cmp::Reverse((backlog.trend(), backlog.age_ms)));
@@ -89,7 +89,7 @@ pub(super) async fn page(
         (member_links)
         h2 { "On the command line" }
         pre.command { (command_line("sapwood group lag", &name, "--watch")) "\n" (command_line("sapwood group seek", &name, "--to start")) }
-        (context.deletion(&format!("/groups/{}/delete", in_path(&name)), needs, warning))
+        (context.deletion(&format!("/groups/{}/delete", percent_encode(&name)), needs, warning))
     };
     Ok(with_notes(&cluster_query, &name, "/groups", &content))
 }
@@ -135,8 +135,9 @@ pub(super) async fn find(
 
 /// Renders the name of a group, and the links to its pages. `here` is the label of the current one.
 pub(super) fn heading(name: &str, here: &str) -> Markup {
-    let page =
-        |(path, label): (&str, &str)| (format!("/groups/{}{path}", in_path(name)), label.into());
+    let page = |(path, label): (&str, &str)| {
+        (format!("/groups/{}{path}", percent_encode(name)), label.into())
+    };
     html! { (title("/groups", "Groups", name)) (tabs(&[("", "Overview"), ("/reset", "Reset offsets")].map(page), here)) }
 }
 
@@ -147,7 +148,7 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
         deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
         Ok(Done { message: format!("Deleted group {name}."), next: "/groups".into() })
     };
-    form.finish(&format!("/groups/{}", in_path(&name)), change).await
+    form.finish(&format!("/groups/{}", percent_encode(&name)), change).await
 }
 
 /// Draws the samples that the brokers have of the group's lag, and ends the line at the current
@@ -197,7 +198,7 @@ fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
     let members = group.description.members.iter();
     let owners: BTreeMap<_, _> =
         members.flat_map(|member| member.assignment.iter().map(move |of| (of, member))).collect();
-    let furthest = group.positions.iter().filter_map(Position::lag).max().unwrap_or(0);
+    let largest_lag = group.positions.iter().filter_map(Position::lag).max().unwrap_or(0);
     let head = html! {
         th scope="col" { "Topic" }
         th.number scope="col" { "Partition" }
@@ -224,7 +225,7 @@ fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
                     Some(((_, end), lag)) => {
                         td.number.wide { (numbers::whole(end.get())) }
                         td.number { (numbers::whole(lag)) }
-                        td.wide { meter min="0" max=(furthest.max(1)) value=(lag) { (numbers::whole(lag)) } }
+                        td.wide { meter min="0" max=(largest_lag.max(1)) value=(lag) { (numbers::whole(lag)) } }
                     }
                     None => { td.number.wide { "–" } td.number { "unknown" } td.wide {} }
                 }

@@ -6,7 +6,7 @@ use protocol::extension::Backlog;
 
 use super::context::{PageContext, PageError, with_notes};
 use super::controls::group_badge;
-use super::layout::{in_path, scrolling_table};
+use super::layout::{percent_encode, scrolling_table};
 use super::words::NONE_FOUND;
 use super::{numbers, paging};
 use crate::consumers::{self, GroupLag};
@@ -16,20 +16,20 @@ const TOPICS_MAX: usize = 3;
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let cluster_query = context.begin_query().await?;
-    let part = context.fields.text("q").trim();
+    let substring = context.fields.text("q").trim();
     let is_wanted = |group: &str| {
-        group.contains(part) && context.may(Operation::Describe, ResourceType::Group, group)
+        group.contains(substring) && context.may(Operation::Describe, ResourceType::Group, group)
     };
     let groups = consumers::groups(&cluster_query, None, is_wanted).await;
     let (rows, links) = paging::page(
         &groups,
         context.fields.text("page"),
-        &format!("/groups?q={}&page=", in_path(part)),
+        &format!("/groups?q={}&page=", percent_encode(substring)),
     );
     let content = html! {
         h1 { "Consumer groups" }
         form.filter method="get" action="/groups" role="search" {
-            input type="search" name="q" value=(part) placeholder="Part of a name" aria-label="Part of a name";
+            input type="search" name="q" value=(substring) placeholder="Part of a name" aria-label="Part of a name";
             button { "Filter" }
         }
         @if !groups.is_empty() {
@@ -37,11 +37,11 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
             (links)
         } @else if !cluster_query.is_complete() {
             p.quiet { (NONE_FOUND) }
-        } @else if part.is_empty() {
+        } @else if substring.is_empty() {
             p { "There are no consumer groups to show. A group is created by its first consumer:" }
             pre.command { "sapwood topic consume TOPIC -g GROUP" }
         } @else {
-            p.quiet { "No group has a name that contains " code { (part) } "." }
+            p.quiet { "No group has a name that contains " code { (substring) } "." }
         }
     };
     Ok(with_notes(&cluster_query, "Groups", "/groups", &content))
@@ -64,7 +64,7 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
             @let topics = group.used_topics();
             @let backlog = Backlog::worst(&group.backlogs);
             tr {
-                td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } @if description.is_share() || description.protocol_type == "streams" { " " span.state { (description.group_type.name()) } } }
+                td.name { a href={ "/groups/" (percent_encode(&description.group)) } { (description.group) } @if description.is_share() || description.protocol_type == "streams" { " " span.state { (description.group_type.name()) } } }
                 td { (group_badge(&description.state, backlog.as_ref().map_or("", |backlog| backlog.trend().name()))) @if backlog.as_ref().is_some_and(|backlog| backlog.deleted_unread > 0) { " " span.state.poor { "lost records" } } }
                 td.number.wide { (description.members.len()) }
                 td.name.wide {

@@ -118,7 +118,7 @@ pub(super) fn missing(what: &str, name: &str, list: &str) -> Response {
 }
 
 /// Percent-encodes a name for use in a path.
-pub(super) fn in_path(name: &str) -> String {
+pub(super) fn percent_encode(name: &str) -> String {
     let mut path = String::with_capacity(name.len());
     for byte in name.bytes() {
         match byte {
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_name_is_escaped_as_a_single_path_segment() {
-        assert_eq!(in_path("apache_logs.v1-x"), "apache_logs.v1-x");
-        assert_eq!(in_path("a/b ?ä"), "a%2Fb%20%3F%C3%A4");
+        assert_eq!(percent_encode("apache_logs.v1-x"), "apache_logs.v1-x");
+        assert_eq!(percent_encode("a/b ?ä"), "a%2Fb%20%3F%C3%A4");
     }
 }

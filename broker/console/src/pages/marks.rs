@@ -58,11 +58,12 @@ pub(super) fn json(text: &str, filter: &Filter) -> Markup {
 
 /// Returns the token with which the text begins, and its class. Punctuation and spaces have none.
 fn token(text: &str) -> Option<(Option<&'static str>, &str)> {
-    let is_layout = |c: char| c.is_whitespace() || "{}[]:,…".contains(c);
+    let is_separator = |c: char| c.is_whitespace() || "{}[]:,…".contains(c);
     let first = text.chars().next()?;
     if first != '"' {
-        let end = text.find(|c| c == '"' || is_layout(c) != is_layout(first)).unwrap_or(text.len());
-        return Some(((!is_layout(first)).then_some("literal"), &text[..end]));
+        let end =
+            text.find(|c| c == '"' || is_separator(c) != is_separator(first)).unwrap_or(text.len());
+        return Some(((!is_separator(first)).then_some("literal"), &text[..end]));
     }
     let mut is_escaped = false;
     let length = text[1..].bytes().position(|byte| {

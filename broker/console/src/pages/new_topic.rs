@@ -8,7 +8,7 @@ use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::context::PageContext;
 use super::form::{Done, Form};
-use super::layout::{in_path, layout};
+use super::layout::{layout, percent_encode};
 use super::widgets::title;
 
 const POLICIES: [(&str, &str); 4] = [
@@ -73,7 +73,7 @@ pub(super) async fn create(form: Form) -> Redirect {
         }
         Ok(Done {
             message: format!("Created topic {name}."),
-            next: format!("/topics/{}", in_path(name)),
+            next: format!("/topics/{}", percent_encode(name)),
         })
     };
     form.finish("/new-topic", change).await

@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
 use super::diagnosis::{Finding, Severity, diagnose};
-use super::layout::{in_path, layout, scrolling_table, starting};
+use super::layout::{layout, percent_encode, scrolling_table, starting};
 use super::pipelines::Pipelines;
 use super::topics::TopicRow;
 use super::viewer::Viewer;
@@ -64,7 +64,7 @@ fn health_report(
     pipelines: Pipelines,
 ) -> Markup {
     let summary = pipelines.summary.clone();
-    let found = pipelines.after(of_cluster);
+    let found = pipelines.merged_with(of_cluster);
     html! {
         @if found.iter().all(|finding| finding.severity == Severity::Notice) {
             section.finding.good {
@@ -137,7 +137,7 @@ fn lagging(groups: &[GroupLag]) -> Markup {
     let body = html! {
         @for group in groups {
             tr {
-                td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
+                td.name { a href={ "/groups/" (percent_encode(&group.id)) } { (group.id) } }
                 td { (controls::group_badge(&group.state, &group.trend)) }
                 td.number.wide { (group.members) }
                 td.number.wide { (super::groups::time(group.age_ms)) }

@@ -8,7 +8,7 @@ use super::numbers;
 const ROWS: usize = 100;
 
 /// Returns the rows of a page, and the links to the other pages. Pages are numbered from 1;
-/// `wanted` may be any text. `address` ends where the number of a page follows.
+/// `wanted` may be any text. `address` is the URL to which a page number is appended.
 pub(super) fn page<'a, T>(all: &'a [T], wanted: &str, address: &str) -> (&'a [T], Markup) {
     let last = all.len().div_ceil(ROWS).max(1);
     let number = wanted.parse().unwrap_or(1).clamp(1, last);

@@ -31,9 +31,9 @@ impl Pipelines {
         })
     }
 
-    /// Returns all findings, the worst first. Those of the cluster precede their equals, because
-    /// they may be the cause.
-    pub(super) fn after(self, mut of_cluster: Vec<Finding>) -> Vec<Finding> {
+    /// Returns all findings, the worst first. Those of the cluster precede those of the same
+    /// severity, because they may be the cause.
+    pub(super) fn merged_with(self, mut of_cluster: Vec<Finding>) -> Vec<Finding> {
         of_cluster.extend(self.findings);
         of_cluster.sort_by_key(|finding| finding.severity);
         of_cluster

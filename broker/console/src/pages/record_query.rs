@@ -10,7 +10,7 @@ use protocol::ids::TimestampMs;
 use schemas::{Schema, Source};
 use tokio::time::Instant;
 
-use super::layout::in_path;
+use super::layout::percent_encode;
 use crate::decode::{self, Decoder, Format};
 use crate::query::ClusterQuery;
 use crate::search::{PAGE_WORKERS, Parts, Search};
@@ -53,7 +53,7 @@ pub(super) const SEARCH_FIELDS: &[&str] = &[
 /// Returns a query with those of the named fields that are set. Each one ends with `&`.
 pub(super) fn repeat(fields: &Fields, names: &[&str]) -> String {
     let set = names.iter().filter(|name| !fields.text(name).is_empty());
-    set.map(|name| format!("{name}={}&", in_path(fields.text(name)))).collect()
+    set.map(|name| format!("{name}={}&", percent_encode(fields.text(name)))).collect()
 }
 
 /// Applies the fields that change a search, and returns its new query; `None` if there are none.
@@ -122,8 +122,8 @@ pub(super) async fn decoder(
     })
 }
 
-/// Parses the writer's Avro schema. Its data exists already, so faults that do not affect the data
-/// are ignored.
+/// Parses the writer's Avro schema. Records have already been written with it, so errors that do
+/// not affect decoding are ignored.
 async fn pasted_schema(text: &str, user: &Allowance) -> Result<Schema, Error> {
     let format = schemas::Format::Avro;
     let source = Source { format, text: text.into(), imports: Vec::new(), is_stored: true };

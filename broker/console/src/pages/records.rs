@@ -26,8 +26,8 @@ use crate::submissions::Fields;
 /// The maximum number of characters of a key or value on the page of a single record.
 const SINGLE_CHARS: usize = 1 << 20;
 
-/// The first results of a search: those that a page finds within its budget. The page's script
-/// continues the search.
+/// The first results of a search: those that a page finds within its limits on time and bytes. The
+/// page's script continues the search.
 struct Results<'a> {
     topic: &'a str,
     fields: &'a Fields,

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 
 use super::context::PageContext;
 use super::form::{Done, Form};
-use super::layout::in_path;
+use super::layout::percent_encode;
 use super::numbers;
 use crate::query::{ClusterQuery, sentence};
 
@@ -34,7 +34,7 @@ const REPLAY_BYTES: usize = 7 * BATCH_BYTES_MAX;
 const FAILURES_MAX: usize = 10;
 
 /// Limits the replays that run at once on this broker.
-static REPLAYING: TenantLimiter = TenantLimiter::new(2, 1);
+static REPLAY_LIMITER: TenantLimiter = TenantLimiter::new(2, 1);
 
 /// Renders the number of dead letters that wait, and the form.
 pub(super) async fn section(
@@ -58,7 +58,8 @@ pub(super) async fn section(
         label { span { "Type " code { (group) } " to confirm" } input name="group" required autocomplete="off"; }
         button.primary { "Replay dead letters" }
     };
-    let form = context.form(&format!("/groups/{}/replay", in_path(group)), Some(needs), &controls);
+    let form =
+        context.form(&format!("/groups/{}/replay", percent_encode(group)), Some(needs), &controls);
     html! {
         h2 { "Dead letters" }
         @match backlog.map(|backlog| backlog.offsets()) {
@@ -72,7 +73,7 @@ pub(super) async fn section(
 }
 
 pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
-    let back = format!("/groups/{}", in_path(&name));
+    let back = format!("/groups/{}", percent_encode(&name));
     let change = async {
         if form.fields.text("group") != name {
             return Err(Error::Invalid(format!(
@@ -81,7 +82,7 @@ pub(super) async fn replay(Path(name): Path<String>, form: Form) -> Redirect {
         }
         let plan = plan(&name, form.fields.text("skip") == "1");
         let busy = || Error::Invalid("the console is busy: try again later".into());
-        let _permit = timeout(PERMIT_WAIT, REPLAYING.acquire(form.allowance().tenant()))
+        let _permit = timeout(PERMIT_WAIT, REPLAY_LIMITER.acquire(form.allowance().tenant()))
             .await
             .map_err(|_| busy())?;
         let _reservation = form.allowance().try_reserve(REPLAY_BYTES).ok_or_else(busy)?;
@@ -109,7 +110,7 @@ fn plan(group: &str, skips_failures: bool) -> Replay {
         replayed_max: usize::MAX,
         skips_failures,
         failures_max: FAILURES_MAX,
-        // The page cannot say anything before its summary.
+        // The page shows only the final summary, and no progress.
         announce: |_| Ok(()),
         batch_bytes_max: BATCH_BYTES_MAX,
         deadline: Some(Instant::now() + READING_TIME),

@@ -16,7 +16,7 @@ use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use super::context::{PageContext, PageError, with_notes};
 use super::form::{Done, Form};
 use super::group::{find, heading};
-use super::layout::{in_path, scrolling_table};
+use super::layout::{percent_encode, scrolling_table};
 use super::numbers;
 use crate::consumers::GroupLag;
 use crate::query::{ClusterQuery, sentence};
@@ -34,7 +34,7 @@ const ACTIVE: &str =
     "the group has active members, which would overwrite the new offsets: stop its consumers first";
 
 /// The change of one committed offset.
-struct Step {
+struct OffsetChange {
     partition: TopicPartition,
     from: Option<Offset>,
     to: Offset,
@@ -58,7 +58,7 @@ pub(super) async fn page(
     let content = html! {
         (heading(&name, "Reset offsets"))
         @if is_active && !context.has_failed { p.message.partial { (sentence(&Error::Invalid(ACTIVE.into()))) } }
-        form.fields.panel method="get" action={ "/groups/" (in_path(&name)) "/reset" } {
+        form.fields.panel method="get" action={ "/groups/" (percent_encode(&name)) "/reset" } {
             (context.select("Topic", "topic", &topics))
             (context.number("Partition", "partition", 0, "all"))
             (context.select("Move to", "to", &TARGETS))
@@ -85,7 +85,7 @@ async fn plan(
     cluster_query: &ClusterQuery,
     group: &GroupLag,
     fields: &Fields,
-) -> Result<Vec<Step>, Error> {
+) -> Result<Vec<OffsetChange>, Error> {
     let view = cluster_query.cluster().view();
     let only = fields.number("partition")?.map(PartitionIndex);
     let mut topics = group.topics();
@@ -127,7 +127,7 @@ async fn plan(
             _ => return Err(needs("the position to move to")),
         };
         let to = to.clamp(start, end);
-        steps.push(Step { partition, from, to, lag: unread(to, (start, end)) });
+        steps.push(OffsetChange { partition, from, to, lag: unread(to, (start, end)) });
     }
     if steps.is_empty() {
         return Err(Error::Invalid("no partition of the group's topics is selected".into()));
@@ -135,7 +135,7 @@ async fn plan(
     Ok(steps)
 }
 
-fn preview(steps: &[Step]) -> Markup {
+fn preview(steps: &[OffsetChange]) -> Markup {
     let head = html! {
         th scope="col" { "Partition" }
         th.number scope="col" { "Offset now" }
@@ -164,19 +164,20 @@ fn preview(steps: &[Step]) -> Markup {
     scrolling_table("Preview", &head, &body)
 }
 
-fn confirmation(context: &PageContext, group: &str, steps: &[Step]) -> Markup {
-    let entry =
-        |step: &Step| format!("{}:{}:{}", step.partition.topic, step.partition.partition, step.to);
+fn confirmation(context: &PageContext, group: &str, steps: &[OffsetChange]) -> Markup {
+    let entry = |step: &OffsetChange| {
+        format!("{}:{}:{}", step.partition.topic, step.partition.partition, step.to)
+    };
     let controls = html! {
         input type="hidden" name="offsets" value=(steps.iter().map(entry).collect::<Vec<_>>().join(","));
         button.primary { "Reset these offsets" }
     };
     let needs = (Operation::Read, ResourceType::Group, group);
-    html! { div.below { (context.form(&format!("/groups/{}/reset", in_path(group)), Some(needs), &controls)) } }
+    html! { div.below { (context.form(&format!("/groups/{}/reset", percent_encode(group)), Some(needs), &controls)) } }
 }
 
 pub(super) async fn apply(Path(name): Path<String>, form: Form) -> Redirect {
-    let page = format!("/groups/{}", in_path(&name));
+    let page = format!("/groups/{}", percent_encode(&name));
     let change = async {
         let offsets: Option<Committed> =
             form.fields.text("offsets").split(',').map(entry).collect();

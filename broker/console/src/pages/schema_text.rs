@@ -11,7 +11,8 @@ use crate::text::{indented, truncate};
 
 /// The maximum number of characters of a schema that are shown or compared.
 const CHARS_MAX: usize = 256 << 10;
-/// The same for its lines. The markup of a line can be much larger than its text.
+/// The maximum number of lines that are shown or compared. The markup of a line can be much larger
+/// than its text.
 const LINES_MAX: usize = 10_000;
 /// The number of unchanged lines that are shown before and after a change.
 const CONTEXT_LINES: usize = 3;

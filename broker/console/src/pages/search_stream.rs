@@ -1,5 +1,5 @@
-//! `/topics/{topic}/search`: a search without a budget, which reports its progress as lines of
-//! JSON.
+//! `/topics/{topic}/search`: a search without limits on time or bytes, which reports its progress
+//! as lines of JSON.
 //!
 //! The search advances by one time slice for each line that the connection accepts. A slow browser
 //! therefore slows its own search down and holds no permit meanwhile, and a closed connection

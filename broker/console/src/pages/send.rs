@@ -11,7 +11,7 @@ use protocol::ids::{PartitionIndex, TopicName};
 
 use super::context::{PageContext, PageError};
 use super::form::{Done, Form};
-use super::layout::{in_path, layout};
+use super::layout::{layout, percent_encode};
 use super::topic::heading;
 use crate::query::require_topic;
 use crate::sessions::CHANGE_TIME;
@@ -62,7 +62,7 @@ pub(super) async fn send(Path(name): Path<String>, form: Form) -> Redirect {
         let message = format!("Wrote the record to partition {index}{offset}.");
         Ok(Done { message, next: format!("/topics/{name}/records") })
     };
-    form.finish(&format!("/topics/{}/send", in_path(&name)), change).await
+    form.finish(&format!("/topics/{}/send", percent_encode(&name)), change).await
 }
 
 fn record(topic: &TopicName, fields: &Fields) -> Result<Record, Error> {

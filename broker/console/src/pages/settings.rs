@@ -18,7 +18,7 @@ use protocol::ids::NodeId;
 use super::context::{PageContext, PageError};
 use super::controls::{Permission, on_cluster, tabs};
 use super::form::{Done, Form};
-use super::layout::{in_path, layout, scrolling_table};
+use super::layout::{layout, percent_encode, scrolling_table};
 use super::topic::{heading, sizes};
 use super::{numbers, words};
 use crate::auth::Mode;
@@ -217,7 +217,8 @@ impl SettingsPage<'_> {
     }
 
     fn table(&self, lines: &[Line<'_>]) -> Markup {
-        let broker = self.context.fields.get("broker").map(|id| format!("&broker={}", in_path(id)));
+        let broker =
+            self.context.fields.get("broker").map(|id| format!("&broker={}", percent_encode(id)));
         let (operation, resource, name) = self.needs;
         let can_change =
             self.context.mode == Mode::ReadWrite && self.context.may(operation, resource, name);
@@ -240,7 +241,7 @@ impl SettingsPage<'_> {
                         @if entry.source != ConfigSource::Unknown { span.state.good[entry.source == self.source] { (entry.source) } }
                     }
                     td {
-                        a href={ (self.path) "?key=" (in_path(&entry.name)) (broker.as_deref().unwrap_or_default()) } {
+                        a href={ (self.path) "?key=" (percent_encode(&entry.name)) (broker.as_deref().unwrap_or_default()) } {
                             @if can_change && !entry.read_only { "Change" } @else { "Explain" }
                         }
                     }
@@ -303,7 +304,7 @@ fn value(entry: &ConfigEntry, page: Option<&Page>) -> Markup {
 }
 
 pub(super) async fn change_topic(Path(name): Path<String>, form: Form) -> Redirect {
-    let page = format!("/topics/{}/settings", in_path(&name));
+    let page = format!("/topics/{}/settings", percent_encode(&name));
     form.finish(&page, change(&form, Resource::Topic(name), &page)).await
 }
 

@@ -9,7 +9,7 @@ use server::scheduling::TenantLimiter;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
-use super::layout::{in_path, is_for_reader, scrolling_table};
+use super::layout::{is_for_reader, percent_encode, scrolling_table};
 use super::paging;
 use crate::query::ClusterQuery;
 use crate::search::PAGE_WORKERS;
@@ -49,7 +49,7 @@ async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup
     };
     let narrowed = PAGE_WORKERS.run(&context.allowance, narrow).await;
     let (subjects, _reservation) = narrowed.flatten().ok_or_else(refusal)?;
-    let address = format!("/schemas?q={}&page=", in_path(part));
+    let address = format!("/schemas?q={}&page=", percent_encode(part));
     let (rows, links) = paging::page(&subjects, context.fields.text("page"), &address);
     Ok(html! {
         form.filter method="get" action="/schemas" role="search" {
@@ -82,7 +82,7 @@ fn table(context: &PageContext, subjects: &[String]) -> Markup {
 
 /// Returns the address of a subject's page.
 pub(super) fn address(subject: &str) -> String {
-    format!("/schemas/{}", in_path(subject))
+    format!("/schemas/{}", percent_encode(subject))
 }
 
 /// Renders a link to the topic after which a subject is named, if the topic exists and the user may

@@ -21,7 +21,7 @@ use super::words::NONE_FOUND;
 use super::{clients, groups, numbers, records, store, subjects, topic_changes, words};
 use crate::consumers;
 use crate::history::{Rates, Series};
-use crate::observer::{ANSWER_WAIT, PeerQuery, PeerResponse, query_all};
+use crate::observer::{PeerQuery, PeerResponse, RESPONSE_WAIT, query_all};
 use crate::query::ClusterQuery;
 
 /// The number of records to show, and of clients.
@@ -50,7 +50,7 @@ pub(super) async fn page(
     let clients = clients::of_topic(&cluster_query, Some(&name)).await;
     let uploads = Box::pin(store::of_topic(&context.broker, &cluster_query, &name)).await;
     let schemas = Box::pin(subjects::of_topic(&cluster_query, &name)).await;
-    let last_write_ms = context.console.pipelines(ANSWER_WAIT).await.last_write_ms(&name);
+    let last_write_ms = context.console.pipelines(RESPONSE_WAIT).await.last_write_ms(&name);
     let content = html! {
         (heading(&name, "Overview"))
         dl.tiles {

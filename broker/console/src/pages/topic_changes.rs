@@ -13,7 +13,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
 use super::context::PageContext;
 use super::controls::on_cluster;
 use super::form::{Done, Form};
-use super::layout::in_path;
+use super::layout::percent_encode;
 use crate::query::require_topic;
 
 /// Renders the forms that belong below the table of partitions.
@@ -44,7 +44,7 @@ pub(super) fn partition_forms(context: &PageContext, topic: &Topic) -> Markup {
 }
 
 pub(super) async fn add_partitions(Path(name): Path<String>, form: Form) -> Redirect {
-    let page = format!("/topics/{}", in_path(&name));
+    let page = format!("/topics/{}", percent_encode(&name));
     let change = async {
         let count = form.fields.number("count")?;
         let count = count.ok_or(Error::Invalid("enter the new number of partitions".into()))?;
@@ -59,7 +59,7 @@ pub(super) async fn add_partitions(Path(name): Path<String>, form: Form) -> Redi
 }
 
 pub(super) async fn move_leader(Path(name): Path<String>, form: Form) -> Redirect {
-    let page = format!("/topics/{}", in_path(&name));
+    let page = format!("/topics/{}", percent_encode(&name));
     let change = async {
         let wanted = form.fields.number("partition")?.zip(form.fields.number("leader")?);
         let (index, leader) =
@@ -123,5 +123,5 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
         deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
         Ok(Done { message: format!("Deleted topic {name}."), next: "/topics".into() })
     };
-    form.finish(&format!("/topics/{}/settings", in_path(&name)), change).await
+    form.finish(&format!("/topics/{}/settings", percent_encode(&name)), change).await
 }

@@ -10,7 +10,7 @@ use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
-use super::layout::{in_path, layout, scrolling_table, starting};
+use super::layout::{layout, percent_encode, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::{health, or_dash, overloaded, size};
 use super::{numbers, paging, words};
@@ -155,13 +155,13 @@ fn order(topics: &mut [&TopicRow], by: Sort) {
 /// Renders the table. If there are query parameters, its headings are links that change the order.
 pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Markup {
     let heading = |name: &str, key: &str, sort: Sort, class: &str| {
-        let (now, others) = match params {
+        let (is_current, others) = match params {
             Some(params) => (params.sort == sort, others(params)),
             None => (false, String::new()),
         };
         let order = if sort == Sort::Name { "ascending" } else { "descending" };
         html! {
-            th scope="col" class=(class) aria-sort=[now.then_some(order)] {
+            th scope="col" class=(class) aria-sort=[is_current.then_some(order)] {
                 @if params.is_some() { a href={ "/topics?sort=" (key) (others) } { (name) } } @else { (name) }
             }
         }
@@ -179,7 +179,7 @@ pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Markup {
     let body = html! {
         @for topic in topics {
             tr {
-                td.name { a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) } }
+                td.name { a href={ "/topics/" (percent_encode(&topic.name)) } { (topic.name) } }
                 td { (health(topic.condition)) }
                 td.number.wide { (numbers::whole(topic.partitions as u64)) }
                 td.number.wide { (topic.replicas) }
@@ -197,7 +197,7 @@ pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Markup {
 fn others(params: &Params) -> String {
     let mut others = String::new();
     if !params.q.is_empty() {
-        others.push_str(&format!("&q={}", in_path(&params.q)));
+        others.push_str(&format!("&q={}", percent_encode(&params.q)));
     }
     if params.internal.is_some() {
         others.push_str("&internal=1");

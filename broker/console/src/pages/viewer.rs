@@ -16,12 +16,12 @@ use crate::state::Console;
 pub(super) struct Viewer {
     permissions: Option<Permissions>,
     /// True if the broker has no authorizer. Otherwise a request without permissions sees no names.
-    is_open: bool,
+    allows_all: bool,
 }
 
 impl Viewer {
     pub(super) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
-        self.is_open
+        self.allows_all
             || self
                 .permissions
                 .as_ref()
@@ -52,7 +52,7 @@ impl FromRequestParts<Console> for Viewer {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, console: &Console) -> Result<Self, Infallible> {
-        let is_open = console.broker().is_some_and(|broker| broker.authorizer().is_none());
-        Ok(Self { permissions: parts.extensions.get().cloned(), is_open })
+        let allows_all = console.broker().is_some_and(|broker| broker.authorizer().is_none());
+        Ok(Self { permissions: parts.extensions.get().cloned(), allows_all })
     }
 }

@@ -15,7 +15,7 @@ use super::words::count;
 use crate::report::Report;
 use crate::snapshot::{ClusterSnapshot, Member};
 
-/// Renders the warnings. They are folded unless one is critical, because some may be accepted
+/// Renders the warnings. They are collapsed unless one is critical, because some may be accepted
 /// risks.
 pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
     let warnings = facts(broker, snapshot, viewer).warnings();

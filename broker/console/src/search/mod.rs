@@ -39,12 +39,12 @@ pub(crate) use workers::PAGE_WORKERS;
 use crate::query::ClusterQuery;
 
 /// The number of bytes after which the search of a page stops.
-const BUDGET_BYTES: usize = 64 << 20;
+const QUICK_PAGE_BYTES_MAX: usize = 64 << 20;
 /// The number of bytes that a record or header counts for, in addition to its key and value.
 const OVERHEAD_BYTES: usize = 64;
 
 /// Limits the searches of pages that run at once, and with them their memory.
-static RUNNING: TenantLimiter = TenantLimiter::new(4, 3);
+static PAGE_SEARCH_LIMITER: TenantLimiter = TenantLimiter::new(4, 3);
 
 /// The records to search for.
 #[derive(Clone, Debug, Default)]
@@ -86,7 +86,7 @@ pub(crate) struct Found {
 }
 
 impl Search {
-    /// Searches until a page is complete, or its budget of time or bytes is spent.
+    /// Searches until a page is complete, or it reaches its limit on time or bytes.
     pub(crate) async fn run(
         &self,
         cluster_query: &ClusterQuery,
@@ -99,7 +99,7 @@ impl Search {
             Scan::new(search, Goal::QuickPage, cluster, &cluster_query.schemas, user, ranges);
         let deadline = cluster_query.step_deadline();
         let advance = async {
-            let _permit = RUNNING.acquire(user.tenant()).await;
+            let _permit = PAGE_SEARCH_LIMITER.acquire(user.tenant()).await;
             scan.advance(cluster_query, deadline).await;
         };
         // A window changes the scan only when it completes, so the deadline may cancel it at any

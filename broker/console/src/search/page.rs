@@ -22,7 +22,7 @@ const PAGE_BYTES_MIN: usize = 256 << 10;
 pub(super) struct Page {
     limit: usize,
     newest_first: bool,
-    records: BTreeMap<Place, Record>,
+    records: BTreeMap<SortKey, Record>,
     bytes: usize,
     /// The size at which it is full. That much is reserved from the start.
     pub(super) bytes_max: usize,
@@ -30,20 +30,20 @@ pub(super) struct Page {
     reservation: Reservation,
     /// True if the tenant had no headroom for a record or a batch.
     pub(super) lacks_headroom: bool,
-    /// The share of each range.
-    shares: Vec<Share>,
+    /// The state of each range's matches.
+    range_states: Vec<RangeState>,
 }
 
-/// The place of a record in the order of the page.
+/// The position of a record in the order of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct SortKey {
     rank: i64,
     range: usize,
     number: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Share {
+struct RangeState {
     /// The highest rank so far. A record with a timestamp that is out of order gets the rank of the
     /// record before it.
     rank: i64,
@@ -69,35 +69,35 @@ impl Page {
             user: user.clone(),
             reservation: user.reserve(bytes_max),
             lacks_headroom: false,
-            shares: vec![Share { rank: i64::MIN, count: 0, left_out: None }; ranges],
+            range_states: vec![RangeState { rank: i64::MIN, count: 0, left_out: None }; ranges],
         }
     }
 
     /// Returns the number of further matches of a range that may belong on the page.
     pub(super) fn remaining_for(&self, range: usize) -> usize {
-        let share = &self.shares[range];
-        if share.left_out.is_some() { 0 } else { self.limit.saturating_sub(share.count) }
+        let state = &self.range_states[range];
+        if state.left_out.is_some() { 0 } else { self.limit.saturating_sub(state.count) }
     }
 
     /// Returns the offset of the first match of a range that is not on the page.
     pub(super) fn left_out(&self, range: usize) -> Option<i64> {
-        self.shares[range].left_out
+        self.range_states[range].left_out
     }
 
     /// Adds the next matches of a range, in the order of the search. `left_out` is the offset of
     /// a match that follows them.
     pub(super) fn add(&mut self, range: usize, matches: Vec<Record>, left_out: Option<i64>) {
-        let share = &mut self.shares[range];
-        if share.left_out.is_some() {
+        let state = &mut self.range_states[range];
+        if state.left_out.is_some() {
             return;
         }
-        share.left_out = left_out;
+        state.left_out = left_out;
         for record in matches {
             let time = record.timestamp.get();
-            share.rank = share.rank.max(if self.newest_first { !time } else { time });
-            share.count += 1;
+            state.rank = state.rank.max(if self.newest_first { !time } else { time });
+            state.count += 1;
             self.bytes += weight(&record);
-            self.records.insert(Place { rank: share.rank, range, number: share.count }, record);
+            self.records.insert(SortKey { rank: state.rank, range, number: state.count }, record);
         }
         while is_overfull(self.records.len(), self.limit, self.bytes, self.bytes_max) {
             self.leave_out_last();
@@ -110,9 +110,9 @@ impl Page {
     }
 
     fn leave_out_last(&mut self) {
-        let (place, record) = self.records.pop_last().expect("an empty page fits");
+        let (key, record) = self.records.pop_last().expect("an empty page fits");
         self.bytes -= weight(&record);
-        self.shares[place.range].left_out = Some(record.offset.get());
+        self.range_states[key.range].left_out = Some(record.offset.get());
     }
 
     /// Returns the reservation for its records, which must live as long as they do.

@@ -18,15 +18,15 @@ use tokio::time::Instant;
 use super::page::Page;
 use super::window::{Reader, SearchStats, Window};
 use super::workers::{PAGE_WORKERS, STREAM_WORKERS};
-use super::{BUDGET_BYTES, Found, PartitionRange, Search};
+use super::{Found, PartitionRange, QUICK_PAGE_BYTES_MAX, Search};
 use crate::query::{ClusterQuery, sentence};
 use crate::schema_cache::{SchemaCache, TOO_SLOW};
 
 /// The size of a fetch. For a quick page it shrinks with the number of partitions, so that one
-/// fetch from each partition fits into the budget.
+/// fetch from each partition fits into [`QUICK_PAGE_BYTES_MAX`].
 const FETCH_BYTES: Range<usize> = 16 << 10..1 << 20;
-/// The size of a window in a search without a budget. The last fetch of a window reads beyond its
-/// end, so large ones waste less.
+/// The size of a window in a streamed search. The last fetch of a window reads beyond its end, so
+/// large ones waste less.
 const WINDOW_BYTES: usize = 32 << 20;
 /// The time that a window should take. Windows of a slow disk or network are smaller, so that a
 /// search keeps reporting its progress.
@@ -37,17 +37,17 @@ const GROWTH_MAX: f64 = 16.0;
 const CONCURRENT_MAX: usize = 4;
 /// The headroom that its tenant needs before a scan reads more than one window at once.
 const CONCURRENT_HEADROOM_BYTES: usize = 24 << 20;
-/// The time after which a scan without a budget releases its permit.
+/// The time after which a streamed scan releases its permit.
 const TIME_SLICE: Duration = Duration::from_millis(400);
 
-/// Limits the scans without a budget that read at once, and with them the memory for fetches. The
-/// scans of one user run one at a time.
-static READING: TenantLimiter = TenantLimiter::new(4, 1);
+/// Limits the streamed scans that read at once, and with them the memory for fetches. The scans of
+/// one user run one at a time.
+static STREAM_SCAN_LIMITER: TenantLimiter = TenantLimiter::new(4, 1);
 
 /// The point at which a scan ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
-    /// The page is complete, or [`BUDGET_BYTES`] have been read.
+    /// The page is complete, or [`QUICK_PAGE_BYTES_MAX`] have been read.
     QuickPage,
     /// The page is complete.
     Page,
@@ -62,12 +62,12 @@ pub(crate) struct Scan {
     goal: Goal,
     reader: Arc<Reader>,
     cursors: Vec<Cursor>,
-    /// The indexes of the cursors that wait for their next window: first ranges, and second
-    /// ones.
+    /// The indexes of the cursors that wait for their next window: one queue for each partition's
+    /// first range, and one for the second ranges, which are read last.
     queues: [VecDeque<usize>; 2],
     page: Page,
     pub(crate) stats: SearchStats,
-    spent_bytes: usize,
+    read_bytes: usize,
     /// The time for which a quota delays the next fetch.
     pub(crate) throttle: Duration,
     has_gaps: bool,
@@ -78,7 +78,7 @@ pub(crate) struct Scan {
 struct Cursor {
     /// The offsets that have not been scanned.
     rest: PartitionRange,
-    is_second: bool,
+    is_low_priority: bool,
     /// The number of offsets in the next window. It adapts to the size of the records.
     span: i64,
     has_failed: bool,
@@ -105,7 +105,7 @@ impl Scan {
         ranges: Vec<PartitionRange>,
     ) -> Self {
         let reader = if goal == Goal::QuickPage {
-            let share = BUDGET_BYTES / 4 / ranges.len().max(1);
+            let share = QUICK_PAGE_BYTES_MAX / 4 / ranges.len().max(1);
             let fetch_bytes = share.clamp(FETCH_BYTES.start, FETCH_BYTES.end);
             Reader {
                 cluster,
@@ -129,10 +129,15 @@ impl Scan {
         let mut cursors = Vec::<Cursor>::new();
         let mut queues = <[VecDeque<usize>; 2]>::default();
         for rest in ranges {
-            let is_second =
+            let is_low_priority =
                 cursors.last().is_some_and(|previous| previous.rest.partition == rest.partition);
-            queues[usize::from(is_second)].push_back(cursors.len());
-            cursors.push(Cursor { rest, is_second, span: search.limit as i64, has_failed: false });
+            queues[usize::from(is_low_priority)].push_back(cursors.len());
+            cursors.push(Cursor {
+                rest,
+                is_low_priority,
+                span: search.limit as i64,
+                has_failed: false,
+            });
         }
         Self {
             page: Page::new(&search, cursors.len(), user),
@@ -142,7 +147,7 @@ impl Scan {
             cursors,
             queues,
             stats: SearchStats::default(),
-            spent_bytes: 0,
+            read_bytes: 0,
             throttle: Duration::ZERO,
             has_gaps: false,
         }
@@ -161,15 +166,15 @@ impl Scan {
     /// Waits for a permit, and advances for one time slice. The caller must wait for
     /// [`Self::throttle`] before the next time slice.
     pub(crate) async fn run_time_slice(&mut self, cluster_query: &ClusterQuery) {
-        let _permit = READING.acquire(self.reader.user.tenant()).await;
+        let _permit = STREAM_SCAN_LIMITER.acquire(self.reader.user.tenant()).await;
         self.advance(cluster_query, Instant::now() + TIME_SLICE).await;
     }
 
     /// Reads windows until the goal is reached, but begins none after the deadline. Problems become
     /// notes of the cluster query.
     ///
-    /// A scan without a budget also stops when a quota throttles it, so that its owner can wait
-    /// without holding a permit.
+    /// A streamed scan also stops when a quota throttles it, so that its owner can wait without
+    /// holding a permit.
     pub(super) async fn advance(&mut self, cluster_query: &ClusterQuery, deadline: Instant) {
         let mut running = FuturesUnordered::new();
         let mut has_time = true;
@@ -189,7 +194,7 @@ impl Scan {
                 self.has_gaps = true;
                 cluster_query.add_note(gap);
             }
-            self.queues[usize::from(self.cursors[index].is_second)].push_back(index);
+            self.queues[usize::from(self.cursors[index].is_low_priority)].push_back(index);
             let should_pause = self.goal != Goal::QuickPage && !self.throttle.is_zero();
             has_time = Instant::now() < deadline && !should_pause;
         }
@@ -229,7 +234,8 @@ impl Scan {
         let has_headroom = self.reader.user.memory_pool().has_headroom(CONCURRENT_HEADROOM_BYTES);
         // The fetches of a throttled connection would only wait for each other.
         let running_max = if self.throttle.is_zero() && has_headroom { CONCURRENT_MAX } else { 1 };
-        running < running_max && (self.goal != Goal::QuickPage || self.spent_bytes < BUDGET_BYTES)
+        running < running_max
+            && (self.goal != Goal::QuickPage || self.read_bytes < QUICK_PAGE_BYTES_MAX)
     }
 
     fn wants_more(&self, index: usize) -> bool {
@@ -282,12 +288,12 @@ impl Scan {
                     .has_failed
                     .then(|| format!("{of} has no records from offset {} on.", window.reached))
             }
-            Outcome::Read(window, took) => self.take_window(index, *window, took),
+            Outcome::Read(window, took) => self.apply_window(index, *window, took),
         }
     }
 
-    fn take_window(&mut self, index: usize, window: Window, took: Duration) -> Option<String> {
-        self.spent_bytes += window.cost();
+    fn apply_window(&mut self, index: usize, window: Window, took: Duration) -> Option<String> {
+        self.read_bytes += window.cost();
         self.throttle = window.throttle;
         let cursor = &mut self.cursors[index];
         let Range { start, end } = window.offsets;

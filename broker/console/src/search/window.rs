@@ -122,16 +122,16 @@ impl Reader {
             let next = fetched.peek.end_offset().get();
             let has_more =
                 window.reached < next && next < window.offsets.end && window.cost() < bytes_max;
-            let ahead = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
-            let (matched, ahead) =
-                join(Box::pin(self.match_records(window, fetched)), OptionFuture::from(ahead))
+            let prefetch = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
+            let (matched, prefetch) =
+                join(Box::pin(self.match_records(window, fetched)), OptionFuture::from(prefetch))
                     .await;
             window = matched?;
             if !has_more || window.reached != next || window.is_out_of_time() {
                 return Ok(Some(window));
             }
-            let following = match ahead {
-                Some(ahead) => ahead?,
+            let following = match prefetch {
+                Some(prefetch) => prefetch?,
                 None => self.fetch(of, next).await?,
             };
             let Some(following) = following else { return Ok(Some(window)) };

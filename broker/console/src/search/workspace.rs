@@ -14,7 +14,7 @@ use server::scheduling::{Permit, Reservation, TenantLimiter};
 pub(super) const BATCH_BYTES: usize = 2 << 20;
 
 /// Lets one window at a time decompress larger batches.
-static LARGE: TenantLimiter = TenantLimiter::new(1, 1);
+static LARGE_BATCH_LIMITER: TenantLimiter = TenantLimiter::new(1, 1);
 
 /// Memory for one open batch, and for the matches so far.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ impl Workspace {
     /// Waits until batches of any size may be decompressed.
     pub(super) async fn enlarge(&mut self, user: &Allowance) {
         if self.large.is_none() {
-            self.large = Some(LARGE.acquire(user.tenant()).await);
+            self.large = Some(LARGE_BATCH_LIMITER.acquire(user.tenant()).await);
         }
     }
 

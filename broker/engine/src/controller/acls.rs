@@ -65,7 +65,7 @@ pub(super) fn create_one(
 ) -> Result<(), ApiError> {
     check_level(draft, "access control lists")?;
     check(&pattern, &entry).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
-    if !draft.image().acls().of(&pattern).is_some_and(|held| held.contains(&entry)) {
+    if !draft.image().acls().of(&pattern).is_some_and(|existing| existing.contains(&entry)) {
         draft.add(AclRecord { pattern, entry, is_present: true });
     }
     Ok(())

@@ -8,19 +8,23 @@ use protocol::ids::NodeId;
 use super::ApiError;
 use crate::metadata::Brokers;
 
-/// Checks the assignments of partitions that must each have `copies` replicas.
+/// Checks the assignments of partitions that must each have `replication_factor` replicas.
 pub(super) fn check(
     assignments: &[Vec<NodeId>],
-    copies: usize,
+    replication_factor: usize,
     brokers: &Brokers,
 ) -> Result<(), ApiError> {
     for replicas in assignments {
-        check_one(replicas, copies, brokers)?;
+        check_one(replicas, replication_factor, brokers)?;
     }
     Ok(())
 }
 
-fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<(), ApiError> {
+fn check_one(
+    replicas: &[NodeId],
+    replication_factor: usize,
+    brokers: &Brokers,
+) -> Result<(), ApiError> {
     if replicas.is_empty() {
         return Err(invalid("a partition has an empty replica list".into()));
     }
@@ -35,9 +39,9 @@ fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<()
             return Err(invalid(format!("a partition is assigned to broker {id} twice")));
         }
     }
-    if replicas.len() != copies {
+    if replicas.len() != replication_factor {
         let message = format!(
-            "all partitions must have the same number of replicas: one has {}, others have {copies}",
+            "all partitions must have the same number of replicas: one has {}, others have {replication_factor}",
             replicas.len()
         );
         return Err(invalid(message));

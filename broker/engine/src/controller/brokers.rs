@@ -335,8 +335,8 @@ fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
     update_leaders(ClusterEvent::StatusChanged(broker.id), draft);
 }
 
-/// Begins the handovers of a broker that is about to stop. Returns whether it wants to shut down,
-/// and has none left.
+/// Begins the handovers of a broker that is about to stop. Returns whether it wants to shut down
+/// and has no handovers left.
 fn hand_over(broker: &Broker, request: &Heartbeat, draft: &mut Draft) -> bool {
     if !request.is_stopping && !request.want_shut_down {
         return false;

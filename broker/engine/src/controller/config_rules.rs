@@ -26,7 +26,7 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
 
     /// Returns the keys that keep their values in `existing`, although a request sets these keys
     /// and values.
-    fn pinned_by(&self, _held: &ConfigValues, _set: &[(&str, &str)]) -> Vec<&'static str> {
+    fn pinned_by(&self, _existing: &ConfigValues, _set: &[(&str, &str)]) -> Vec<&'static str> {
         Vec::new()
     }
 
@@ -86,10 +86,11 @@ impl ConfigRules for AnyConfig {
     }
     fn topic(&self, values: &ConfigValues) -> TopicRules {
         let is_set = |key| values.get(key).is_some_and(|value: &Arc<str>| &**value == "true");
-        let least = values.get("min.insync.replicas").and_then(|value| value.parse().ok());
+        let min_insync_replicas =
+            values.get("min.insync.replicas").and_then(|value| value.parse().ok());
         TopicRules {
             allows_unclean: is_set("unclean.leader.election.enable"),
-            min_insync_replicas: least.unwrap_or(1),
+            min_insync_replicas: min_insync_replicas.unwrap_or(1),
             is_protected: is_set("deletion.protection"),
             is_tiered: is_set("remote.storage.enable"),
             deletes_on_disable: is_set("remote.log.delete.on.disable"),

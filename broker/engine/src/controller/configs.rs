@@ -53,7 +53,7 @@ impl Controller {
         let AlterConfigs { resources, validate_only } = request;
         let duplicates = Duplicates::among(resources.iter().map(|(resource, _)| resource));
         let replace = |(resource, values): (ConfigResource, Vec<_>)| {
-            duplicates.check(&resource, || named(&resource))?;
+            duplicates.check(&resource, || describe(&resource))?;
             draft.attempt(validate_only, |draft| self.replace(&resource, values, draft))
         };
         resources.into_iter().map(replace).collect()
@@ -66,7 +66,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         check_exists(resource, draft)?;
-        let before = held(resource, draft);
+        let before = current_values(resource, draft);
         let wanted: BTreeSet<Arc<str>> = values.iter().map(|(key, _)| key.clone()).collect();
         let given = values.iter().filter_map(|(key, value)| Some((&**key, value.as_deref()?)));
         let pinned: BTreeSet<&str> =
@@ -83,8 +83,8 @@ impl Controller {
                 self.change_config(resource, &ConfigChange::set(key, value), draft)?;
             }
         }
-        check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
-        super::remote::follow_config(resource, &before, draft)?;
+        check_copied_configs(resource, &before, &current_values(resource, draft), draft.image())?;
+        super::remote::remove_logs_if_tiering_disabled(resource, &before, draft)?;
         self.check_configs(resource, draft)
     }
 
@@ -96,7 +96,7 @@ impl Controller {
         let IncrementalAlterConfigs { resources, validate_only } = request;
         let duplicates = Duplicates::among(resources.iter().map(|(resource, _)| resource));
         let change = |(resource, changes): (ConfigResource, Vec<ConfigChange>)| {
-            duplicates.check(&resource, || named(&resource))?;
+            duplicates.check(&resource, || describe(&resource))?;
             draft.attempt(validate_only, |draft| self.change(&resource, &changes, draft))
         };
         resources.into_iter().map(change).collect()
@@ -109,7 +109,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
         check_exists(resource, draft)?;
-        let before = held(resource, draft);
+        let before = current_values(resource, draft);
         let duplicates = Duplicates::among(changes.iter().map(|change| &change.key));
         let given = changes
             .iter()
@@ -126,8 +126,8 @@ impl Controller {
                 self.change_config(resource, change, draft)?;
             }
         }
-        check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
-        super::remote::follow_config(resource, &before, draft)?;
+        check_copied_configs(resource, &before, &current_values(resource, draft), draft.image())?;
+        super::remote::remove_logs_if_tiering_disabled(resource, &before, draft)?;
         self.check_configs(resource, draft)
     }
 
@@ -159,7 +159,7 @@ impl Controller {
         resource: &ConfigResource,
         draft: &Draft,
     ) -> Result<(), ApiError> {
-        let values = held(resource, draft);
+        let values = current_values(resource, draft);
         super::schemas::check_configs(resource, draft.image())?;
         self.rules.check(resource, &values)
     }
@@ -201,7 +201,7 @@ fn check_size_limit(
     Err(ApiError::new(ErrorCode::PolicyViolation, message))
 }
 
-fn held(resource: &ConfigResource, draft: &Draft) -> Arc<ConfigValues> {
+fn current_values(resource: &ConfigResource, draft: &Draft) -> Arc<ConfigValues> {
     draft.image().configs().of(resource).cloned().unwrap_or_default()
 }
 
@@ -243,6 +243,6 @@ fn no_value(key: &str) -> ApiError {
 }
 
 /// Returns the resource's name for error messages.
-fn named(resource: &ConfigResource) -> String {
+fn describe(resource: &ConfigResource) -> String {
     format!("{:?} {:?}", resource.kind, resource.name)
 }

@@ -83,15 +83,15 @@ pub struct StoreMissedMarkers {
     pub markers: Vec<(TopicName, MissedMarker)>,
 }
 
-/// A request to finish the undeletes of topics that have been back from the trash for longer than
-/// any transaction lasts. Retention applies to them again.
+/// A request to finish the undeletes of topics that have been out of the trash for longer than any
+/// transaction lasts. Retention applies to them again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FinishUndeletes {
     /// The topics, as in [`PurgeTopics`].
     pub topics: Vec<(TopicId, TimestampMs)>,
 }
 
-/// A request to correct the times of deletions that a clock dated too early.
+/// A request to correct deletion times that are too early because of a wrong clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RedateDeletions {
     /// The topics, as in [`PurgeTopics`], each with the true time.

@@ -182,7 +182,8 @@ fn elect(
     let is_clean = leader.is_some_and(|id| partition.isr.contains(&id) && draft.can_lead(id, key));
     let mut record = elected.record(topic, index, partition);
     if !is_clean && draft.image().is_registry_topic(name) {
-        // As after a restore, the jump tells the registry that it may have forgotten schema ids.
+        // As after a restore, a large jump of the leader epoch tells the registry that its log may
+        // lack schema ids that were assigned.
         record.leader = Some(LeaderChange { leader, epoch: partition.unused_epoch() });
     }
     draft.add(record);

@@ -176,15 +176,15 @@ pub fn has_foreign_state_topic(image: &Image) -> bool {
     })
 }
 
-/// Refuses a change of `share.version` that would lose the progress of share groups, or their dead
-/// letters.
+/// Refuses a change of `share.version` that would lose the progress of share groups, or their
+/// dead-letter records.
 fn check_share_version(image: &Image, existing: i16, level: i16) -> Result<(), ApiError> {
     const DEAD_LETTERS: &str = "errors.deadletterqueue.topic.name";
-    let sender = image.configs().iter().find(|(resource, values)| {
+    let dead_letter_group = image.configs().iter().find(|(resource, values)| {
         resource.kind == ResourceKind::Group
             && values.get(DEAD_LETTERS).is_some_and(|topic| !topic.is_empty())
     });
-    let why = match sender {
+    let why = match dead_letter_group {
         _ if existing == 0 && level > 0 && has_foreign_state_topic(image) => format!(
             "topic {} exists without cleanup.policy=delete and unlimited retention; delete it first",
             TopicName::SHARE_GROUP_STATE

@@ -98,7 +98,7 @@ impl Controller {
         if !state.is_copy() {
             return Ok(CopiedTopics::default());
         }
-        let first = LinkedTopic {
+        let template = LinkedTopic {
             link: request.link.clone(),
             source_id: TopicId::ZERO,
             state,
@@ -113,10 +113,10 @@ impl Controller {
             let is_copy =
                 draft.attempt(false, |draft| match draft.image().topic(&source.name).cloned() {
                     Some(topic) => {
-                        self.follow_topic(&request.link, source, &topic, &mut total, draft)
+                        self.update_copy(&request.link, source, &topic, &mut total, draft)
                     }
                     None => self
-                        .create_copy(source, &first, chosen_factor, &mut total, draft)
+                        .create_copy(source, &template, chosen_factor, &mut total, draft)
                         .map(|()| true),
                 });
             match is_copy {
@@ -136,7 +136,7 @@ impl Controller {
     fn create_copy(
         &self,
         source: &SourceTopic,
-        first: &LinkedTopic,
+        template: &LinkedTopic,
         chosen_factor: Option<i16>,
         total: &mut usize,
         draft: &mut Draft,
@@ -160,14 +160,14 @@ impl Controller {
             configs: Vec::new(),
         };
         self.create_topic(topic, draft)?;
-        let topic = LinkedTopic { source_id: source.source_id, ..first.clone() };
+        let topic = LinkedTopic { source_id: source.source_id, ..template.clone() };
         draft.add(LinkedTopicRecord { topic_id: id, topic });
         Ok(())
     }
 
     /// Adds the partitions that an existing topic lacks, and resumes a topic whose stop was
     /// temporary. Returns whether the topic is still being copied.
-    fn follow_topic(
+    fn update_copy(
         &self,
         link: &str,
         source: &SourceTopic,

@@ -95,8 +95,8 @@ pub struct StopLinkedTopic {
     pub reason: Arc<str>,
 }
 
-/// A request to keep the leader epochs of copied partitions above those of the source, or to make
-/// that of the registry's topic jump.
+/// A request to keep the leader epochs of copied partitions above those of the source, or to raise
+/// that of the schema registry's topic after a loss of records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaiseLeaderEpochs {
     /// The partitions, each with an epoch that its leader epoch must exceed. Ordinary partitions
@@ -172,7 +172,7 @@ pub(super) fn switch(now: Now, request: &SwitchLink, draft: &mut Draft) -> Resul
     }
     // The partition changes come last, because a log entry may be split before any of them.
     for (topic, _) in topics {
-        renew_leaders(topic, draft);
+        bump_leader_epochs(topic, draft);
     }
     Ok(())
 }
@@ -195,10 +195,10 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), ApiE
     draft.add(LinkRecord { name: name.into(), link: None });
     let copies = linked_topics(name, &image).filter(|(_, linked)| linked.state.is_copy());
     for (topic, _) in copies {
-        renew_leaders(topic, draft);
+        bump_leader_epochs(topic, draft);
         if *topic.name == *TopicName::SCHEMAS {
-            // The source may have assigned schema ids that the copy lacks. The jump makes the
-            // registry skip them.
+            // The source may have assigned schema ids that the copy lacks. The jump of the leader
+            // epoch makes the registry skip them.
             for (index, partition) in topic.numbered() {
                 raise_epoch(topic.id, index, partition.unused_epoch(), draft);
             }
@@ -260,7 +260,7 @@ fn is_registry_partition(id: TopicId, image: &Image) -> bool {
 
 /// Starts a new leader epoch in every partition, so that its leader takes the role that the topic's
 /// new state requires.
-fn renew_leaders(topic: &Topic, draft: &mut Draft) {
+fn bump_leader_epochs(topic: &Topic, draft: &mut Draft) {
     for (index, partition) in topic.numbered() {
         raise_epoch(topic.id, index, partition.leader_epoch, draft);
     }

@@ -222,10 +222,10 @@ impl Controller {
     }
 
     /// Records that the previous active controller was on `node`, which was last heard from at
-    /// `heard`.
+    /// `last_contact`.
     #[must_use]
-    pub fn after(mut self, node: NodeId, heard: Instant) -> Self {
-        self.sessions.take_over(node, heard);
+    pub fn with_previous_controller(mut self, node: NodeId, last_contact: Instant) -> Self {
+        self.sessions.set_previous_controller(node, last_contact);
         self
     }
 

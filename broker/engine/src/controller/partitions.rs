@@ -128,13 +128,13 @@ impl Controller {
                 assignments.clone()
             }
             None => {
-                let copies = topic.replication_factor();
+                let replication_factor = topic.replication_factor();
                 let is_internal = topic.name.is_internal();
                 let wanted = placement::Request {
                     topic: topic.id,
                     first,
                     partitions: more,
-                    copies,
+                    replication_factor,
                     is_internal,
                 };
                 placement::place(&wanted, draft.image().brokers(), &self.cordoned(draft))?

@@ -21,7 +21,7 @@ pub(super) struct Request {
     /// The number of partitions to place.
     pub(super) partitions: usize,
     /// The replication factor, at least 1.
-    pub(super) copies: usize,
+    pub(super) replication_factor: usize,
     /// True for the coordinators' topics. They use cordoned brokers as a last resort, because
     /// groups and transactions need them.
     pub(super) is_internal: bool,
@@ -33,22 +33,22 @@ pub(super) fn place(
     brokers: &Brokers,
     cordoned: &BTreeSet<NodeId>,
 ) -> Result<Vec<Vec<NodeId>>, ApiError> {
-    if request.copies > brokers.len() {
+    if request.replication_factor > brokers.len() {
         let message = format!(
             "a replication factor of {} cannot be reached: only {} broker(s) are registered",
-            request.copies,
+            request.replication_factor,
             brokers.len()
         );
         return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
     let mut candidates: Vec<_> = brokers.iter().map(|broker| candidate(broker, cordoned)).collect();
     let uncordoned = brokers.len() - cordoned.len();
-    if request.copies <= uncordoned {
+    if request.replication_factor <= uncordoned {
         candidates.retain(|broker| !cordoned.contains(&broker.id));
     } else if !request.is_internal {
         let message = format!(
             "a replication factor of {} cannot be reached: {} of {} broker(s) have all their log directories cordoned",
-            request.copies,
+            request.replication_factor,
             cordoned.len(),
             brokers.len()
         );
@@ -60,7 +60,7 @@ pub(super) fn place(
         return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
     }
     let start = (request.topic.0.as_u128() as usize).wrapping_add(request.first.get() as usize);
-    Ok(placement::place(&candidates, start, request.partitions, request.copies))
+    Ok(placement::place(&candidates, start, request.partitions, request.replication_factor))
 }
 
 fn candidate(broker: &Broker, cordoned: &BTreeSet<NodeId>) -> placement::Broker {

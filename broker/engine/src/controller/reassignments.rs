@@ -193,14 +193,14 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     else {
         return Ok(());
     };
-    let has = without(&partition.replicas, &partition.reassignment.removing).len();
-    let gets = target.len();
-    if has == gets {
+    let current_factor = without(&partition.replicas, &partition.reassignment.removing).len();
+    let new_factor = target.len();
+    if current_factor == new_factor {
         Ok(())
     } else {
         Err(ApiError::new(
             ErrorCode::InvalidReplicationFactor,
-            format!("The replication factor is changed from {has} to {gets}"),
+            format!("The replication factor is changed from {current_factor} to {new_factor}"),
         ))
     }
 }

@@ -81,8 +81,8 @@ structs! {
 
 /// Commits the proposals of current leaders, and ignores all others.
 pub(super) fn update_logs(request: &UpdateRemoteLogs, draft: &mut Draft) -> Result<(), ApiError> {
-    // A removal needs no feature. A compacted log keeps its tombstones until then, even if the
-    // store has never answered.
+    // A removal is accepted even if the feature is disabled. A compacted log keeps its tombstones
+    // until the removal, even if the store has never responded.
     if request.proposals.iter().any(|proposal| proposal.update.is_some()) {
         check_feature(draft.image())?;
     }
@@ -139,7 +139,7 @@ fn remove_log(key: (TopicId, PartitionIndex), epoch: LeaderEpoch, draft: &mut Dr
 
 /// Removes the remote logs, and with them the records that only the store has, if a topic's tiering
 /// has just been disabled. Its owner must have agreed (KIP-950).
-pub(super) fn follow_config(
+pub(super) fn remove_logs_if_tiering_disabled(
     resource: &ConfigResource,
     before: &ConfigValues,
     draft: &mut Draft,

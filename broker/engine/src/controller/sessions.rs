@@ -39,9 +39,9 @@ impl Sessions {
     }
 
     /// Records that the previous active controller was on node `id`, which was last heard from at
-    /// `heard`.
-    pub fn take_over(&mut self, id: NodeId, heard: Instant) {
-        self.previous_controller = Some((id, heard));
+    /// `last_contact`.
+    pub fn set_previous_controller(&mut self, id: NodeId, last_contact: Instant) {
+        self.previous_controller = Some((id, last_contact));
     }
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns
@@ -57,12 +57,12 @@ impl Sessions {
         }
         for broker in brokers.active() {
             self.start_session(now, broker.id);
-            if let Some((previous, heard)) = self.previous_controller
+            if let Some((previous, last_contact)) = self.previous_controller
                 && let Some(expiry) = self.expiry.get_mut(&broker.id)
             {
                 let grace =
                     if broker.id == previous { self.timeout / 2 } else { self.timeout * 3 / 4 };
-                *expiry = heard.after(self.timeout).max(now.after(grace));
+                *expiry = last_contact.after(self.timeout).max(now.after(grace));
             }
         }
         true

@@ -115,7 +115,7 @@ impl Controller {
             draft.add(RemoveTopicRecord { id: topic.id });
         }
         draft.add(TopicRecord { id: topic.id, name: name.clone() });
-        self.set_first_configs(&name, topic.configs, draft)?;
+        self.set_initial_configs(&name, topic.configs, draft)?;
         for (partition, replicas) in (0..).map(PartitionIndex).zip(assignments) {
             draft.add(new_partition(topic.id, partition, &replicas, draft)?);
         }
@@ -130,12 +130,17 @@ impl Controller {
             let assignments = manual_assignment(topic, draft.image().brokers())?;
             return cordons::check(assignments.iter().flatten(), &cordoned).map(|()| assignments);
         }
-        let copies = self.copies(topic.replication_factor)?;
+        let replication_factor = self.replication_factor(topic.replication_factor)?;
         let partitions = self.partitions(topic.partitions)?;
         let is_internal = TopicName::new(&topic.name).is_ok_and(|name| name.is_internal());
         let first = PartitionIndex(0);
-        let request =
-            placement::Request { topic: topic.id, first, partitions, copies, is_internal };
+        let request = placement::Request {
+            topic: topic.id,
+            first,
+            partitions,
+            replication_factor,
+            is_internal,
+        };
         placement::place(&request, draft.image().brokers(), &cordoned)
     }
 
@@ -152,7 +157,7 @@ impl Controller {
         }
     }
 
-    fn copies(&self, requested: i16) -> Result<usize, ApiError> {
+    fn replication_factor(&self, requested: i16) -> Result<usize, ApiError> {
         match requested {
             -1 => Ok(self.options.replication_factor_default.max(1) as usize),
             1.. => Ok(requested as usize),
@@ -183,7 +188,7 @@ impl Controller {
         ))
     }
 
-    fn set_first_configs(
+    fn set_initial_configs(
         &self,
         name: &TopicName,
         configs: Vec<KeyValue>,
@@ -288,8 +293,8 @@ fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<Node
         ));
     }
     let assignments: Vec<_> = by_partition.into_values().collect();
-    let copies = assignments.first().map_or(0, Vec::len);
-    assignment::check(&assignments, copies, brokers)?;
+    let replication_factor = assignments.first().map_or(0, Vec::len);
+    assignment::check(&assignments, replication_factor, brokers)?;
     Ok(assignments)
 }
 

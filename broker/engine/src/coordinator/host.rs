@@ -229,13 +229,13 @@ mod tests {
     /// the tombstones.
     #[test]
     fn a_decision_that_is_too_large_for_one_batch_is_split() {
-        let forgotten = |partition| Record::Offset {
+        let tombstone = |partition| Record::Offset {
             group: GroupId::from("g"),
             topic: TopicName::new("t").expect("a valid topic name"),
             partition: PartitionIndex(partition),
             value: None,
         };
-        let records = (0..1000).map(|partition| forgotten(partition).encode());
+        let records = (0..1000).map(|partition| tombstone(partition).encode());
         let options = BatchOptions::default();
         let batches = batches(records, options, TimestampMs(0), 10_000);
         assert!(batches.len() > 1 && batches.iter().all(|batch| batch.size_in_bytes() <= 10_000));

@@ -125,8 +125,8 @@ impl<M: PartitionMachine> Loader<M> {
             }
             let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
             if !header.is_control() {
-                let within = header.is_transactional().then_some(producer);
-                self.replay_records(batch.records()?, within)?;
+                let transaction = header.is_transactional().then_some(producer);
+                self.replay_records(batch.records()?, transaction)?;
             } else if let Some(marker) = EndTransactionMarker::of_batch(&batch)?
                 && let Some(record) = M::ended(producer, marker)
             {
@@ -146,13 +146,13 @@ impl<M: PartitionMachine> Loader<M> {
     fn replay_records(
         &mut self,
         records: Records,
-        within: Option<Producer>,
+        transaction: Option<Producer>,
     ) -> Result<(), BatchError> {
         for record in records {
             let record = record?;
             match record.key.map(|key| M::decode(key, record.value)) {
                 Some(Ok(Some(record))) => {
-                    let record = match within {
+                    let record = match transaction {
                         Some(producer) => M::staged(record, producer),
                         None => Some(record),
                     };

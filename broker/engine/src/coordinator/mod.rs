@@ -8,8 +8,8 @@
 //! interface of such a machine.
 //!
 //! Nothing here waits or reads a clock. The caller locks the partition, passes requests as they
-//! arrive, and asks for the [`NextStep`] step whenever the partition has acknowledged more records,
-//! or a deadline has passed.
+//! arrive, and asks for the [`NextStep`] whenever the partition has acknowledged more records, or a
+//! deadline has passed.
 
 mod host;
 mod load;

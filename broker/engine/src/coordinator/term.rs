@@ -38,7 +38,7 @@ use crate::machine::{Instant, Now};
 use crate::partition::{AppendError, Partition, Waiter};
 
 /// The pause after the partition could not be read or written. An immediate retry might fail again.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The coordinator of one partition, for as long as this broker leads it in one epoch.
 #[derive(Debug)]
@@ -187,7 +187,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             Err(LoadError::Disk(error)) => {
                 warn!(%partition, %error, "cannot load the partition of a {}; trying again soon",
                     M::NAME);
-                Stage::Pending(now.instant.after(PAUSE))
+                Stage::Pending(now.instant.after(RETRY_BACKOFF))
             }
             Err(error) => {
                 error!(%partition, %error, "cannot load the partition of a {}; it is unavailable",
@@ -292,7 +292,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     ) -> Option<ErrorCode> {
         let is_request = M::request_ticket(input).is_some();
         let may_have_ended = M::verified(input).is_some_and(|(producer, since)| {
-            partition.is_some_and(|held| held.may_have_ended_since(since, producer.id))
+            partition.is_some_and(|partition| partition.may_have_ended_since(since, producer.id))
         });
         match &self.stage {
             _ if !self.has_lease => Some(ErrorCode::NotCoordinator),
@@ -332,9 +332,10 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             M::NAME);
         let (next, code) = match error {
             AppendError::NotLeader(_) => (Stage::Ended, ErrorCode::NotCoordinator),
-            AppendError::Log(_) => {
-                (Stage::Pending(now.instant.after(PAUSE)), ErrorCode::CoordinatorNotAvailable)
-            }
+            AppendError::Log(_) => (
+                Stage::Pending(now.instant.after(RETRY_BACKOFF)),
+                ErrorCode::CoordinatorNotAvailable,
+            ),
         };
         released.extend(outputs.into_iter().filter_map(|output| M::refused(output, code)));
         self.leave_stage(next, code, released);

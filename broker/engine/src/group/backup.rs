@@ -104,14 +104,14 @@ pub(crate) fn restored(
         let locate = |id| place(image, id).zip(end_of((id, *partition)));
         let Some((name, end)) = owners.of(topic, commit).and_then(locate) else { return false };
         *topic = name;
-        *commit = renewed(commit, end);
+        *commit = as_new_commit(commit, end);
         true
     });
     records
 }
 
 /// Returns an offset as a new commit in a log that ends at `end`.
-fn renewed(commit: &CommittedOffset, end: Offset) -> CommittedOffset {
+fn as_new_commit(commit: &CommittedOffset, end: Offset) -> CommittedOffset {
     CommittedOffset {
         offset: commit.offset.min(end),
         // The restored log may lack the epoch, which a client would report as a truncation.

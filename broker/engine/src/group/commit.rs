@@ -18,11 +18,11 @@ impl Coordinator {
         &mut self,
         now: Now,
         request: &OffsetCommit,
-        within: Option<Producer>,
+        transaction: Option<Producer>,
         out: &mut Out<Self>,
     ) -> Result<OffsetCommitReply, OffsetCommitReply> {
         let refused = |error| Err(request.reply_with(|_| error));
-        if let Err(error) = self.validate_commit(request, within.is_some()) {
+        if let Err(error) = self.validate_commit(request, transaction.is_some()) {
             return refused(error);
         }
         self.extend_committer_session(now, request, out);
@@ -33,7 +33,7 @@ impl Coordinator {
             return refused(ErrorCode::InvalidCommitOffsetSize);
         }
         for record in records {
-            out.record(match within {
+            out.record(match transaction {
                 Some(producer) => record.staged(producer).expect("only offsets are staged"),
                 None => record,
             });

@@ -96,7 +96,7 @@ fn isolation_finding(snapshot: &ClusterSnapshot) -> Option<Finding> {
             "Its view of the cluster is out of date. The other nodes may still serve clients.",
             "Open the console of another broker, and check the network between the nodes.",
         ),
-        // A machine without power is as silent as one behind a broken network.
+        // A powered-off machine cannot be told from one behind a network partition.
         None if snapshot.is_isolated && is_alone => (
             format!("No other node responds to this node ({here})."),
             "Either their machines are down, or this node is cut off from them and its view of the cluster is out of date.",

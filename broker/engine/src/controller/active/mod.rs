@@ -156,8 +156,8 @@ impl<T> ActiveController<T> {
             self.has_begun = true;
             decided.decide(&mut self.controller, now, Input::Tick);
         }
-        let is_short = space.free_bytes < space.headroom;
-        while !decided.is_full(is_short)
+        let is_space_low = space.free_bytes < space.headroom;
+        while !decided.is_full(is_space_low)
             && let Some((ticket, submission)) = self.waiting.pop_first()
         {
             decided.add(&mut self.controller, now, ticket, submission);
@@ -241,11 +241,11 @@ impl<T> ActiveController<T> {
     /// the current proposal may still take effect.
     pub fn resign(self, error: &SubmitError) -> Vec<Answered<T>> {
         let pending = self.proposed.into_iter().flat_map(|decided| decided.pending.into_values());
-        let open = match error {
+        let in_flight_error = match error {
             SubmitError::NotController(_) => &SubmitError::Interrupted,
             error => error,
         };
-        let pending = pending.map(|(_, reply_to)| (reply_to, Err(open.clone())));
+        let pending = pending.map(|(_, reply_to)| (reply_to, Err(in_flight_error.clone())));
         let waiting = self.waiting.into_values().map(|submission| submission.reply_to);
         let waiting = waiting.map(|reply_to| (reply_to, Err(error.clone())));
         self.answers.into_iter().chain(pending).chain(waiting).collect()
@@ -261,8 +261,8 @@ impl Proposal {
     /// Returns whether the log has space for the proposal. On a full disk, requests that add
     /// metadata are rejected before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
-        let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
-        space.free_bytes >= self.bytes() + kept
+        let reserved_bytes = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
+        space.free_bytes >= self.bytes() + reserved_bytes
     }
 }
 
@@ -282,8 +282,8 @@ impl<T> DecidedBatch<T> {
     }
 
     /// Returns whether further requests have to wait for the next proposal.
-    fn is_full(&self, space_is_short: bool) -> bool {
-        if space_is_short {
+    fn is_full(&self, is_space_low: bool) -> bool {
+        if is_space_low {
             !self.is_empty()
         } else {
             self.pending.len() >= REQUESTS_MAX

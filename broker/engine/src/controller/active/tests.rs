@@ -24,13 +24,13 @@ fn at(seconds: u64) -> Now {
     Now { instant: Instant(Duration::from_secs(seconds)), wall: TimestampMs(0) }
 }
 
-fn begun(options: Options) -> Active {
+fn new_active(options: Options) -> Active {
     Active::new(Controller::new(Image::default(), Arc::new(options), Arc::new(AnyConfig)))
 }
 
 /// Returns a controller with two brokers, 1 and 2, that have just registered.
 fn with_brokers() -> Active {
-    let mut active = begun(Options::default());
+    let mut active = new_active(Options::default());
     for id in [1, 2] {
         submit(&mut active, at(0), 0, registration(id));
         commit(&mut active, at(0));
@@ -218,7 +218,7 @@ fn when_space_is_short_a_creation_does_not_block_a_deletion() {
 #[test]
 fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() {
     let options = Options { partitions_per_request_max: usize::MAX, ..Options::default() };
-    let mut active = begun(options);
+    let mut active = new_active(options);
     submit(&mut active, at(0), 0, registration(1));
     submit(&mut active, at(0), 0, creation("a", 60_000));
     commit(&mut active, at(0));

@@ -93,11 +93,11 @@ fn the_session_of_the_previous_controller_counts_from_its_last_message() {
     let image = harness.controller.image().clone();
     let mut ends_after = |silence| {
         let controller = Controller::new(image.clone(), Arc::default(), Arc::new(AnyConfig));
-        let heard = harness.now.instant;
+        let last_contact = harness.now.instant;
         harness.later(Duration::from_secs(silence));
-        harness.controller = controller.after(NodeId(1), heard);
+        harness.controller = controller.with_previous_controller(NodeId(1), last_contact);
         harness.tick();
-        harness.controller.wake_at().expect("two sessions").since(heard).as_secs_f64()
+        harness.controller.wake_at().expect("two sessions").since(last_contact).as_secs_f64()
     };
     assert_eq!(ends_after(3), 9.0, "a full session since the last heartbeat");
     assert_eq!(ends_after(8), 12.5, "half a session remains to send a heartbeat");
@@ -108,7 +108,7 @@ fn the_other_brokers_get_three_quarters_of_a_session_to_find_a_new_controller() 
     let mut harness = Harness::with_brokers(&[1, 2]);
     let image = harness.controller.image().clone();
     let controller = Controller::new(image, Arc::default(), Arc::new(AnyConfig));
-    harness.controller = controller.after(NodeId(7), harness.now.instant);
+    harness.controller = controller.with_previous_controller(NodeId(7), harness.now.instant);
     harness.later(Duration::from_secs(60));
     harness.tick();
     let expiry = harness.controller.wake_at().expect("two sessions");
@@ -290,7 +290,7 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
     assert!(!harness.call(heartbeat(true)).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)), "it has to hand over");
     harness.hand_over("logs");
-    harness.leaders_react();
+    harness.shrink_isrs();
     let leader_and_isr = |topic| {
         let partition = harness.partition(topic, 0);
         (partition.leader, partition.isr.to_vec())

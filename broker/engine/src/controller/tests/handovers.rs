@@ -51,7 +51,7 @@ fn a_seal_of_an_earlier_partition_epoch_is_ignored() {
     assert!(elect_2(&mut harness));
     let delayed = harness.sealed("logs", &[2, 3]);
     harness.call(BrokerGone { id: NodeId(3), epoch: 3 }).expect("a current epoch");
-    harness.leaders_react();
+    harness.shrink_isrs();
     assert_eq!(harness.call(delayed), Ok(()));
     assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)), "it may have appended since");
 }

@@ -20,7 +20,7 @@ fn the_state_index_follows_a_failover_and_a_deletion() {
     assert_eq!(anomalous(&harness, Anomaly::NotPreferred), 0);
 
     harness.call(BrokerGone { id: NodeId(1), epoch: 1 }).expect("fenced");
-    harness.leaders_react();
+    harness.shrink_isrs();
     assert!(!harness.controller.image().topics().state_index().leads_any(NodeId(1)));
     let kinds = [Anomaly::Leaderless, Anomaly::NotPreferred, Anomaly::UnderReplicated];
     assert_eq!(kinds.map(|it| anomalous(&harness, it)), [1, 3, 6]);

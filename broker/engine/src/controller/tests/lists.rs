@@ -7,7 +7,8 @@ use crate::metadata::{
     AclEntry, AclRecord, EntityName, Quota, QuotaEntity, QuotaKey, QuotaRecord, ResourcePattern,
 };
 
-/// Regression: the search for a collision followed every existing spelling of a name's beginning.
+/// Regression: the search for a collision visited every existing variant of a name's prefix with
+/// dots and underscores.
 #[test]
 fn many_spellings_of_one_beginning_do_not_collide() {
     let mut harness = Harness::with_brokers(&[1]);
@@ -19,10 +20,10 @@ fn many_spellings_of_one_beginning_do_not_collide() {
     let reply = harness.call(CreateTopics { topics, validate_only: false });
     assert!(reply.iter().all(Result::is_ok));
 
-    let twin = harness.new_topic(&name(6).replace('_', "."), 1, 1);
-    assert_eq!(code(harness.create_one(twin.clone())), ErrorCode::InvalidTopicException);
+    let colliding = harness.new_topic(&name(6).replace('_', "."), 1, 1);
+    assert_eq!(code(harness.create_one(colliding.clone())), ErrorCode::InvalidTopicException);
     harness.call(DeleteTopics { topics: vec![TopicRef::Name(name(6))] });
-    harness.create_one(twin).expect("the other spelling is gone");
+    harness.create_one(colliding).expect("the other spelling is gone");
 }
 
 /// Regression: each entry copied all entries of its resource.

@@ -79,20 +79,30 @@ impl Harness {
         outputs.into_iter().map(|(_, answer)| answer).collect()
     }
 
-    pub(super) fn new_topic(&mut self, name: &str, partitions: i32, copies: i16) -> NewTopic {
+    pub(super) fn new_topic(
+        &mut self,
+        name: &str,
+        partitions: i32,
+        replication_factor: i16,
+    ) -> NewTopic {
         self.ids += 1;
         NewTopic {
             name: name.into(),
             id: TopicId(Uuid::from_u128(self.ids)),
             partitions,
-            replication_factor: copies,
+            replication_factor,
             assignments: Vec::new(),
             configs: Vec::new(),
         }
     }
 
-    pub(super) fn create(&mut self, name: &str, partitions: i32, copies: i16) -> CreatedTopic {
-        let topic = self.new_topic(name, partitions, copies);
+    pub(super) fn create(
+        &mut self,
+        name: &str,
+        partitions: i32,
+        replication_factor: i16,
+    ) -> CreatedTopic {
+        let topic = self.new_topic(name, partitions, replication_factor);
         self.create_one(topic).expect("created")
     }
 
@@ -103,7 +113,7 @@ impl Harness {
 
     /// Plays the role of the live leaders after brokers have failed: each leader proposes an ISR
     /// without the failed brokers.
-    pub(super) fn leaders_react(&mut self) {
+    pub(super) fn shrink_isrs(&mut self) {
         let image = self.controller.image().clone();
         let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None, false).is_ok();
         for topic in image.topics().iter() {

@@ -58,8 +58,8 @@ fn the_partition_count_can_only_increase() {
     }
     let few = Some(vec![nodes(&[1, 2])]);
     assert_eq!(code(grow(&mut harness, 8, few)), ErrorCode::InvalidReplicaAssignment);
-    let narrow = Some(vec![nodes(&[1])]);
-    assert_eq!(code(grow(&mut harness, 7, narrow)), ErrorCode::InvalidReplicaAssignment);
+    let too_few_replicas = Some(vec![nodes(&[1])]);
+    assert_eq!(code(grow(&mut harness, 7, too_few_replicas)), ErrorCode::InvalidReplicaAssignment);
     assert_eq!(code(grow(&mut harness, 50_000, None)), ErrorCode::PolicyViolation);
     assert_eq!(harness.controller.image().topics().partition_count(), 6);
 }
@@ -122,8 +122,8 @@ fn an_isr_change_requires_the_current_partition_epoch() {
     let state = propose(&mut harness, 1, shrink.clone()).expect("the ISR shrinks");
     assert_eq!((&*state.isr, state.partition_epoch), (&nodes(&[1])[..], 1));
     assert_eq!(code(propose(&mut harness, 1, shrink)), ErrorCode::InvalidUpdateVersion);
-    let widen = proposal(&harness, &[1, 2]);
-    assert!(propose(&mut harness, 1, widen).is_ok());
+    let expand = proposal(&harness, &[1, 2]);
+    assert!(propose(&mut harness, 1, expand).is_ok());
     assert_eq!(harness.partition("logs", 0).partition_epoch, 2);
 }
 
@@ -155,26 +155,26 @@ fn a_fenced_broker_cannot_join_the_isr() {
     let mut harness = led_by_1();
     fence(&mut harness, 2);
     assert_eq!(*harness.partition("logs", 0).isr, nodes(&[1]));
-    let widen = proposal(&harness, &[1, 2]);
-    assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
+    let expand = proposal(&harness, &[1, 2]);
+    assert_eq!(code(propose(&mut harness, 1, expand)), ErrorCode::IneligibleReplica);
 }
 
 #[test]
 fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
     let mut harness = led_by_1();
     fence(&mut harness, 2);
-    let back = harness.heartbeat(2);
-    harness.call(back).expect("a current epoch");
-    let widen = proposal(&harness, &[1, 2]);
+    let heartbeat = harness.heartbeat(2);
+    harness.call(heartbeat).expect("a current epoch");
+    let expand = proposal(&harness, &[1, 2]);
     harness.later(Duration::from_secs(60));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, false) };
     harness.call(again).expect("registered again");
-    assert_eq!(harness.partition("logs", 0).partition_epoch, widen.partition_epoch);
-    assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
+    assert_eq!(harness.partition("logs", 0).partition_epoch, expand.partition_epoch);
+    assert_eq!(code(propose(&mut harness, 1, expand)), ErrorCode::IneligibleReplica);
     let without_epochs = IsrChange { joining: Vec::new(), ..proposal(&harness, &[1, 2]) };
     assert_eq!(code(propose(&mut harness, 1, without_epochs)), ErrorCode::IneligibleReplica);
-    let widen = proposal(&harness, &[1, 2]);
-    assert!(propose(&mut harness, 1, widen).is_ok());
+    let expand = proposal(&harness, &[1, 2]);
+    assert!(propose(&mut harness, 1, expand).is_ok());
 }
 
 /// Sends a heartbeat of a healthy broker.
@@ -186,7 +186,7 @@ pub(super) fn send_heartbeat(harness: &mut Harness, id: i32) {
 fn fence(harness: &mut Harness, id: i32) {
     let request = Heartbeat { want_fence: true, ..harness.heartbeat(id) };
     assert!(harness.call(request).expect("a current epoch").fenced);
-    harness.leaders_react();
+    harness.shrink_isrs();
 }
 
 /// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although
@@ -205,8 +205,8 @@ fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[1, 2, 3])[..]));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, true) };
     harness.call(again).expect("registered again");
-    let back = harness.heartbeat(2);
-    assert!(!harness.call(back).expect("a current epoch").fenced);
+    let heartbeat = harness.heartbeat(2);
+    assert!(!harness.call(heartbeat).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
 }
 
@@ -234,17 +234,17 @@ fn a_removed_replica_ends_the_leader_epoch() {
 
 #[test]
 fn old_replicas_stay_until_the_new_ones_are_alive_and_in_sync() {
-    let mut harness = kept_by_1();
+    let mut harness = with_replica_on_1();
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
-    let widen = proposal(&harness, &[1, 2]);
-    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let expand = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, expand).expect("2 has caught up");
     let request = Heartbeat { want_fence: true, ..harness.heartbeat(2) };
     harness.call(request).expect("a current epoch");
-    let widen = proposal(&harness, &[1, 2, 3]);
-    propose(&mut harness, 1, widen).expect("3 has caught up");
+    let expand = proposal(&harness, &[1, 2, 3]);
+    propose(&mut harness, 1, expand).expect("3 has caught up");
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "2 is down");
-    let back = harness.heartbeat(2);
-    harness.call(back).expect("a current epoch");
+    let heartbeat = harness.heartbeat(2);
+    harness.call(heartbeat).expect("a current epoch");
     harness.hand_over("logs");
     send_heartbeat(&mut harness, 2);
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
@@ -261,8 +261,8 @@ fn a_replica_that_lost_records_leaves_the_isr_even_if_it_is_the_last_one() {
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(1, true) };
     let epoch = harness.call(again).expect("registered again");
     assert_eq!(harness.call(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
-    let back = harness.heartbeat(1);
-    harness.call(back).expect("a current epoch");
+    let heartbeat = harness.heartbeat(1);
+    harness.call(heartbeat).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[])[..]));
 }
@@ -278,11 +278,11 @@ fn a_fenced_leader_is_replaced_from_the_isr_which_always_keeps_its_last_replica(
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (None, LeaderEpoch(2)));
     assert_eq!(*partition.isr, nodes(&[2]), "only broker 2 is known to be complete");
-    let back = harness.heartbeat(1);
-    assert!(!harness.call(back).expect("a current epoch").fenced);
+    let heartbeat = harness.heartbeat(1);
+    assert!(!harness.call(heartbeat).expect("a current epoch").fenced);
     assert_eq!(harness.partition("logs", 0).leader, None, "broker 1 may lack records");
-    let back = harness.heartbeat(2);
-    harness.call(back).expect("a current epoch");
+    let heartbeat = harness.heartbeat(2);
+    harness.call(heartbeat).expect("a current epoch");
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(3)));
 }
@@ -310,10 +310,10 @@ fn the_preferred_replica_is_elected_if_it_is_in_sync() {
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::ElectionNotNeeded);
     fence(&mut harness, 1);
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::PreferredLeaderNotAvailable);
-    let back = harness.heartbeat(1);
-    harness.call(back).expect("a current epoch");
-    let widen = proposal(&harness, &[2, 1]);
-    propose(&mut harness, 2, widen).expect("the ISR expands");
+    let heartbeat = harness.heartbeat(1);
+    harness.call(heartbeat).expect("a current epoch");
+    let expand = proposal(&harness, &[2, 1]);
+    propose(&mut harness, 2, expand).expect("the ISR expands");
     assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::RequestTimedOut, "it is pending");
     harness.hand_over("logs");
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
@@ -376,7 +376,7 @@ fn reassign_with(
 }
 
 /// Returns a harness with three brokers, and a topic whose only replica is on broker 1.
-fn kept_by_1() -> Harness {
+fn with_replica_on_1() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1]))];
@@ -386,7 +386,7 @@ fn kept_by_1() -> Harness {
 
 #[test]
 fn a_replica_can_be_moved_without_permission_to_change_the_replication_factor() {
-    let mut harness = kept_by_1();
+    let mut harness = with_replica_on_1();
     let refused = reassign_with(&mut harness, Some(&[1, 2]), false).expect_err("a factor of two");
     assert_eq!(refused.code, ErrorCode::InvalidReplicationFactor);
     assert_eq!(reassign_with(&mut harness, Some(&[2]), false), Ok(()));
@@ -399,16 +399,16 @@ fn a_replica_can_be_moved_without_permission_to_change_the_replication_factor() 
 
 #[test]
 fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
-    let mut harness = kept_by_1();
+    let mut harness = with_replica_on_1();
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3, 1])[..], &nodes(&[1])[..]));
     assert_eq!((partition.leader, partition.original_replica_count()), (Some(NodeId(1)), 1));
-    let widen = proposal(&harness, &[1, 2]);
-    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let expand = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, expand).expect("2 has caught up");
     assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "3 has not");
-    let widen = proposal(&harness, &[1, 2, 3]);
-    propose(&mut harness, 1, widen).expect("3 has caught up");
+    let expand = proposal(&harness, &[1, 2, 3]);
+    propose(&mut harness, 1, expand).expect("3 has caught up");
     harness.hand_over("logs");
     send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
@@ -432,29 +432,32 @@ fn coordinator_topics_get_more_replicas_when_brokers_join() {
     }
     for id in [2, 3, 4] {
         harness.call(registration(id, true)).expect("registered");
-        let serves = harness.heartbeat(id);
-        harness.call(serves).expect("a current epoch");
+        let heartbeat = harness.heartbeat(id);
+        harness.call(heartbeat).expect("a current epoch");
     }
-    for (name, copies) in names.into_iter().zip([3, 2]) {
+    for (name, replication_factor) in names.into_iter().zip([3, 2]) {
         for index in 0..3 {
             let partition = harness.partition(name, index);
-            assert_eq!((partition.replicas.len(), &*partition.isr), (copies, &nodes(&[1])[..]));
+            assert_eq!(
+                (partition.replicas.len(), &*partition.isr),
+                (replication_factor, &nodes(&[1])[..])
+            );
         }
     }
 }
 
 #[test]
 fn a_reassignment_in_progress_can_be_cancelled() {
-    let mut harness = kept_by_1();
+    let mut harness = with_replica_on_1();
     assert_eq!(code(reassign(&mut harness, None)), ErrorCode::NoReassignmentInProgress);
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
     assert_eq!(reassign(&mut harness, None), Ok(()));
     let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[1])[..], &nodes(&[1])[..]));
     assert!(partition.reassignment.is_none());
-    for wrong in [&[][..], &[9], &[1, 1]] {
-        let refused = reassign(&mut harness, Some(wrong));
-        assert_eq!(code(refused), ErrorCode::InvalidReplicaAssignment, "{wrong:?}");
+    for invalid in [&[][..], &[9], &[1, 1]] {
+        let refused = reassign(&mut harness, Some(invalid));
+        assert_eq!(code(refused), ErrorCode::InvalidReplicaAssignment, "{invalid:?}");
     }
 }
 
@@ -462,10 +465,10 @@ fn a_reassignment_in_progress_can_be_cancelled() {
 /// reassignment was cancelled.
 #[test]
 fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_are_alive() {
-    let mut harness = kept_by_1();
+    let mut harness = with_replica_on_1();
     assert_eq!(reassign(&mut harness, Some(&[1, 2, 3])), Ok(()));
-    let widen = proposal(&harness, &[1, 2]);
-    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let expand = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, expand).expect("2 has caught up");
     for _ in 0..2 {
         assert_eq!(reassign(&mut harness, None), Ok(()));
         assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 2]));
@@ -508,8 +511,8 @@ fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
     propose(&mut harness, 1, shrink).expect("2 is behind");
     assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
     assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
-    let widen = proposal(&harness, &[2, 1]);
-    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let expand = proposal(&harness, &[2, 1]);
+    propose(&mut harness, 1, expand).expect("2 has caught up");
     harness.hand_over("logs");
     send_heartbeat(&mut harness, 2);
     let partition = harness.partition("logs", 0);
@@ -571,8 +574,8 @@ fn a_restart_of_the_old_replica_does_not_end_a_waiting_reassignment() {
     harness.call(registration(3, false)).expect("registered");
     fence(&mut harness, 2);
     assert_eq!(reassign(&mut harness, Some(&[3, 2])), Ok(()));
-    let widen = proposal(&harness, &[1, 3]);
-    propose(&mut harness, 1, widen).expect("3 has caught up");
+    let expand = proposal(&harness, &[1, 3]);
+    propose(&mut harness, 1, expand).expect("3 has caught up");
     fence(&mut harness, 1);
     send_heartbeat(&mut harness, 3);
     let partition = harness.partition("logs", 0);

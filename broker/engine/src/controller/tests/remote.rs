@@ -168,9 +168,9 @@ fn the_feature_is_required_and_stays_enabled_once_it_is_used() {
     let proposals = vec![proposal(&harness, 0, (0, 10))];
     assert_eq!(code(harness.call(UpdateRemoteLogs { proposals })), ErrorCode::InvalidRequest);
     assert_eq!(code(harness.call(backup.clone())), ErrorCode::InvalidRequest);
-    let giving_up = RemoteProposal { update: None, ..proposal(&harness, 0, (0, 10)) };
-    submit(&mut harness, giving_up);
-    assert!(epoch(&harness) > giving_up.leader_epoch);
+    let removal = RemoteProposal { update: None, ..proposal(&harness, 0, (0, 10)) };
+    submit(&mut harness, removal);
+    assert!(epoch(&harness) > removal.leader_epoch);
     set_level(&mut harness, 1).expect("enabled");
     harness.call(backup).expect("begun");
     assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);

@@ -46,10 +46,14 @@ fn invalid_topics_are_rejected_with_kafkas_error_codes() {
         ("new", 1, -2, ErrorCode::InvalidReplicationFactor),
         ("new", 1, 2, ErrorCode::InvalidReplicationFactor),
     ];
-    for (name, partitions, copies, expected) in table {
-        let topic = harness.new_topic(name, partitions, copies);
+    for (name, partitions, replication_factor, expected) in table {
+        let topic = harness.new_topic(name, partitions, replication_factor);
         let before = harness.log.len();
-        assert_eq!(code(harness.create_one(topic)), expected, "{name:?} {partitions} {copies}");
+        assert_eq!(
+            code(harness.create_one(topic)),
+            expected,
+            "{name:?} {partitions} {replication_factor}"
+        );
         assert_eq!(harness.log.len(), before, "a rejected request writes nothing");
     }
 }
@@ -166,8 +170,8 @@ fn an_invalid_manual_assignment_is_rejected() {
         topic.assignments = assignments.iter().map(row).collect();
         assert_eq!(code(harness.create_one(topic)), expected, "{assignments:?}");
     }
-    for (partitions, copies) in [(1, -1), (-1, 1)] {
-        let mut topic = harness.new_topic("logs", partitions, copies);
+    for (partitions, replication_factor) in [(1, -1), (-1, 1)] {
+        let mut topic = harness.new_topic("logs", partitions, replication_factor);
         topic.assignments = vec![(PartitionIndex(0), nodes(&[1]))];
         assert_eq!(code(harness.create_one(topic)), ErrorCode::InvalidRequest);
     }
@@ -209,10 +213,10 @@ fn replicas_are_spread_over_the_racks() {
     let rack = |id: NodeId| {
         harness.controller.image().brokers().get(id).and_then(|broker| broker.rack.clone())
     };
-    let apart = (0..8)
+    let in_two_racks = (0..8)
         .map(|index| harness.partition("logs", index))
         .filter(|partition| rack(partition.replicas[0]) != rack(partition.replicas[1]));
-    assert_eq!(apart.count(), 8);
+    assert_eq!(in_two_racks.count(), 8);
 }
 
 #[test]

@@ -61,8 +61,8 @@ struct World {
     listings: Vec<Listing>,
     /// The keys that a garbage collection has chosen.
     garbage: Vec<String>,
-    /// Each record that has ever counted.
-    counted: BTreeMap<Offset, RecordBatch>,
+    /// Each record that has ever been in the committed remote log.
+    committed: BTreeMap<Offset, RecordBatch>,
     /// The highest log start that the metadata has had.
     start: Offset,
     /// The highest offset that a deletion has named. No later record may disappear.
@@ -71,21 +71,21 @@ struct World {
 
 #[test]
 fn no_order_of_events_loses_changes_or_revives_an_uploaded_record() {
-    let mut histories = 0;
+    let mut offloading_seeds = 0;
     for seed in 0..200 {
         let mut world = World::new(seed);
-        let mut had_history = false;
+        let mut has_offloaded = false;
         for _ in 0..500 {
             world.step();
             world.check_store();
             world.check_leader();
             let offsets = world.replicas[world.leader].offsets();
-            had_history |= offsets.start < offsets.local_start;
+            has_offloaded |= offsets.start < offsets.local_start;
         }
-        histories += usize::from(had_history);
+        offloading_seeds += usize::from(has_offloaded);
         world.check_recovery();
     }
-    assert!(histories >= 50, "only {histories} seeds have offloaded a record");
+    assert!(offloading_seeds >= 50, "only {offloading_seeds} seeds have offloaded a record");
 }
 
 impl World {
@@ -101,41 +101,41 @@ impl World {
             proposals: Vec::new(),
             listings: Vec::new(),
             garbage: Vec::new(),
-            counted: BTreeMap::new(),
+            committed: BTreeMap::new(),
             start: Offset::ZERO,
             deleted: Offset::ZERO,
         }
     }
 
-    fn below(&mut self, bound: usize) -> usize {
+    fn random_below(&mut self, bound: usize) -> usize {
         self.random = self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (self.random >> 33) as usize % bound
     }
 
     fn step(&mut self) {
-        let who = if self.below(5) == 0 { 1 - self.leader } else { self.leader };
-        let count = 1 + self.below(3) as i64;
+        let index = if self.random_below(5) == 0 { 1 - self.leader } else { self.leader };
+        let count = 1 + self.random_below(3) as i64;
         // Most messages are recent.
-        let age = if self.below(3) == 0 { self.below(8) } else { 0 };
-        let offsets = self.replicas[who].offsets();
-        match self.below(40) {
-            0..5 => self.append(who),
+        let age = if self.random_below(3) == 0 { self.random_below(8) } else { 0 };
+        let offsets = self.replicas[index].offsets();
+        match self.random_below(40) {
+            0..5 => self.append(index),
             5 if age > 0 => self.elect(),
-            6..10 => self.begin_upload(who, count),
+            6..10 => self.begin_upload(index, count),
             10..14 => self.write(age, true),
             14 => self.write(age, false),
-            15..19 => self.propose(who),
+            15..19 => self.propose(index),
             19..23 => self.deliver_proposal(age),
-            23..28 => self.read_metadata(who),
-            28..30 => self.list(who),
+            23..28 => self.read_metadata(index),
+            28..30 => self.list(index),
             30..32 => self.deliver_listing(age),
-            32..34 => self.offload(who, offsets.local_start.plus(count)),
-            34 if age > 0 => self.delete(who, offsets.start.plus(count)),
+            32..34 => self.offload(index, offsets.local_start.plus(count)),
+            34 if age > 0 => self.delete(index, offsets.start.plus(count)),
             35 => self.copy(count - 1),
             36 => self.choose_garbage(),
             37 => self.delete_garbage(),
-            38 => drop(self.replicas[who].log_mut().try_roll()),
-            _ => self.append(who),
+            38 => drop(self.replicas[index].log_mut().try_roll()),
+            _ => self.append(index),
         }
     }
 
@@ -148,19 +148,19 @@ impl World {
     }
 
     fn elect(&mut self) {
-        self.leader = self.below(2);
-        if self.below(4) == 0 {
+        self.leader = self.random_below(2);
+        if self.random_below(4) == 0 {
             self.replicas[self.leader] = empty_replica();
         }
         begin_epoch(&mut self.harness);
     }
 
-    fn read_metadata(&mut self, who: usize) {
+    fn read_metadata(&mut self, index: usize) {
         let epoch = epoch(&self.harness);
         let remote = self.remote();
         let is_new = !self.has_current_leader();
-        let replica = &mut self.replicas[who];
-        if who != self.leader {
+        let replica = &mut self.replicas[index];
+        if index != self.leader {
             return replica.follow(NodeId(2), epoch);
         }
         if is_new {
@@ -176,8 +176,8 @@ impl World {
         }
     }
 
-    fn append(&mut self, who: usize) {
-        let replica = &mut self.replicas[who];
+    fn append(&mut self, index: usize) {
+        let replica = &mut self.replicas[index];
         if replica.leader().is_ok() {
             let mut batch = BatchBuilder::new(BatchOptions::default());
             batch.append(NOW, None, Some(b"x"), &[]);
@@ -207,9 +207,9 @@ impl World {
         self.replicas[1 - self.leader] = follower;
     }
 
-    fn begin_upload(&mut self, who: usize, count: i64) {
-        let number = self.below(1 << 30) as u64;
-        let replica = &mut self.replicas[who];
+    fn begin_upload(&mut self, index: usize, count: i64) {
+        let number = self.random_below(1 << 30) as u64;
+        let replica = &mut self.replicas[index];
         let Some(next) = replica.next_upload() else { return };
         let first = next.from;
         let end = if next.is_repeated { next.up_to } else { next.up_to.min(first.plus(count)) };
@@ -219,7 +219,7 @@ impl World {
         let remote_segment =
             RemoteSegment { epoch_range, first, end, last_epoch, max_timestamp: NOW, bytes: 1 };
         self.puts.push(Put {
-            replica: who,
+            replica: index,
             name: RemoteSegmentName { partition: KEY, remote_segment },
             batches,
         });
@@ -235,8 +235,8 @@ impl World {
         }
     }
 
-    fn propose(&mut self, who: usize) {
-        let replica = &self.replicas[who];
+    fn propose(&mut self, index: usize) {
+        let replica = &self.replicas[index];
         if let (Ok(leader), Some(update)) = (replica.leader(), replica.remote_update()) {
             let leader_epoch = leader.epoch();
             let update = Some(update);
@@ -250,13 +250,13 @@ impl World {
         }
     }
 
-    fn list(&mut self, who: usize) {
-        let replica = &self.replicas[who];
+    fn list(&mut self, index: usize) {
+        let replica = &self.replicas[index];
         if let (Ok(leader), Some(tier)) = (replica.leader(), replica.tier()) {
             let remote_segments = self.store.values().map(|put| put.name.remote_segment).collect();
             let epoch = leader.epoch();
             let as_of = tier.log().end();
-            self.listings.push(Listing { replica: who, epoch, as_of, remote_segments });
+            self.listings.push(Listing { replica: index, epoch, as_of, remote_segments });
         }
     }
 
@@ -267,12 +267,12 @@ impl World {
         }
     }
 
-    fn offload(&mut self, who: usize, before: Offset) {
-        self.replicas[who].offload(OffloadReason::Before(before), &tiered(), Offset(i64::MAX));
+    fn offload(&mut self, index: usize, before: Offset) {
+        self.replicas[index].offload(OffloadReason::Before(before), &tiered(), Offset(i64::MAX));
     }
 
-    fn delete(&mut self, who: usize, before: Offset) {
-        if self.replicas[who].delete(DeletionReason::Request(before), &tiered()).is_ok() {
+    fn delete(&mut self, index: usize, before: Offset) {
+        if self.replicas[index].delete(DeletionReason::Request(before), &tiered()).is_ok() {
             self.deleted = self.deleted.max(before);
         }
     }
@@ -289,8 +289,8 @@ impl World {
         }
     }
 
-    /// Checks that the store has all records of the epoch ranges, and that a record which has
-    /// counted stays until it is deleted.
+    /// Checks that the store has all records of the epoch ranges, and that a committed record stays
+    /// until it is deleted.
     fn check_store(&mut self) {
         let seed = self.seed;
         let remote = self.remote().unwrap_or_default();
@@ -302,9 +302,9 @@ impl World {
         for batch in remote_segments.flat_map(|put| &put.batches) {
             let offset = batch.header().base_offset;
             assert!(stored.insert(offset, batch).is_none(), "seed {seed}: remote segments overlap");
-            self.counted.entry(offset).or_insert_with(|| batch.clone());
+            self.committed.entry(offset).or_insert_with(|| batch.clone());
         }
-        for (offset, batch) in self.counted.range(remote.start..) {
+        for (offset, batch) in self.committed.range(remote.start..) {
             assert_eq!(stored.get(offset), Some(&batch), "seed {seed}");
         }
         for offset in each(self.deleted..remote.end()) {
@@ -323,8 +323,8 @@ impl World {
         let end = self.remote().unwrap_or_default().end();
         assert!(offsets.start <= self.deleted && offsets.end >= end, "seed {seed}: {offsets:?}");
         for batch in read(leader, offsets.local_start.max(self.deleted)..end) {
-            let counted = self.counted.get(&batch.header().base_offset);
-            assert!(counted.is_none_or(|it| *it == batch), "seed {seed}: {batch:?} differs");
+            let committed = self.committed.get(&batch.header().base_offset);
+            assert!(committed.is_none_or(|it| *it == batch), "seed {seed}: {batch:?} differs");
         }
         for offset in each(self.deleted..offsets.local_start) {
             let tier = leader.tier().filter(|_| offset < end);
@@ -335,23 +335,23 @@ impl World {
 
     /// Checks that the leader can upload and offload everything once nothing fails.
     fn check_recovery(&mut self) {
-        let who = self.leader;
-        self.read_metadata(who);
-        self.delete(who, self.deleted.min(self.replicas[who].offsets().end));
-        while self.replicas[who].next_upload().is_some() {
-            self.begin_upload(who, 3);
+        let index = self.leader;
+        self.read_metadata(index);
+        self.delete(index, self.deleted.min(self.replicas[index].offsets().end));
+        while self.replicas[index].next_upload().is_some() {
+            self.begin_upload(index, 3);
             self.write(0, true);
         }
-        self.propose(who);
+        self.propose(index);
         self.deliver_proposal(0);
-        self.read_metadata(who);
-        self.list(who);
+        self.read_metadata(index);
+        self.list(index);
         self.deliver_listing(0);
-        let end = self.replicas[who].offsets().end;
-        self.offload(who, end);
+        let end = self.replicas[index].offsets().end;
+        self.offload(index, end);
         self.check_store();
         self.check_leader();
-        let leader = &self.replicas[who];
+        let leader = &self.replicas[index];
         let state = (leader.offsets().local_start, leader.remote_update());
         assert_eq!(state, (end, None), "seed {}: {:?}", self.seed, leader.tier());
     }

@@ -240,7 +240,7 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
     assert!(matches!(driver.next().0, NextStep::Wait(Some(_))), "it pauses before it tries again");
 
     driver.disk.set_capacity(None);
-    driver.later(PAUSE);
+    driver.later(RETRY_BACKOFF);
     driver.load();
     driver.sync();
     assert_eq!(outcomes(&driver.call(fetch())), [(ErrorCode::None, 6)]);

@@ -21,7 +21,7 @@ use crate::group::ids::{InstanceId, MemberId};
 
 /// The number of members among which one in the rack of a replica is sought. Members choose their
 /// racks, so an unlimited search could visit each member for each partition.
-const NEAR_SEARCH_MAX: usize = 256;
+const RACK_SEARCH_MAX: usize = 256;
 
 /// The number of partitions and subscribers that each phase of `uniform` may visit. The next
 /// assignment continues from its result.
@@ -60,13 +60,13 @@ pub fn known_assignor(name: &str) -> Option<&'static str> {
 }
 
 fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
-    let mut balancer = Balancer::of(subscribers, kept(subscribers, topic_racks));
+    let mut balancer = Balancer::of(subscribers, retained_partitions(subscribers, topic_racks));
     let topics_by_subscribers = topics_by_subscribers(subscribers);
     let candidates: usize = topics_by_subscribers.iter().map(|(members, _)| members.len()).sum();
     let partitions: usize = topic_racks.values().map(Vec::len).sum();
     let passes = (STEPS_MAX / (candidates + partitions).max(1)).max(PASSES_MIN);
-    // Members with the most partitions donate first, which avoids needless moves. If they have
-    // different topics, a pass moves few.
+    // Members with the most partitions donate first, which avoids needless moves. If their
+    // subscriptions differ, one pass may move only a few partitions.
     for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
         for _ in 0..passes {
             let mut has_moved = false;
@@ -82,7 +82,7 @@ fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Part
             }
         }
     }
-    balancer.shares
+    balancer.assignments
 }
 
 /// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe
@@ -130,21 +130,24 @@ fn members_by_subscription<'a>(
 
 /// Returns the partitions that each member keeps: its previous partitions, if they exist and it
 /// still subscribes to them.
-fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
+fn retained_partitions(
+    subscribers: &[Subscriber<'_>],
+    topic_racks: &TopicRacks,
+) -> Vec<PartitionSet> {
     let mut taken = PartitionSet::new();
     let keeps = |subscriber: &Subscriber<'_>, (topic, index): &TopicIdPartition| {
         let partitions = topic_racks.get(topic).map_or(0, Vec::len);
         subscriber.topics.contains(topic)
             && usize::try_from(index.get()).is_ok_and(|at| at < partitions)
     };
-    let shares = subscribers.iter().map(|subscriber| {
+    let assignments = subscribers.iter().map(|subscriber| {
         let before = subscriber.before.into_iter().flatten();
         before
             .filter(|partition| keeps(subscriber, partition) && taken.insert(**partition))
             .copied()
             .collect()
     });
-    shares.collect()
+    assignments.collect()
 }
 
 /// The members that may lose a partition. Each has at least two more partitions than some other
@@ -162,14 +165,14 @@ enum Donors {
 /// An assignment in progress. It handles one topic at a time.
 struct Balancer<'a> {
     subscribers: &'a [Subscriber<'a>],
-    shares: Vec<PartitionSet>,
+    assignments: Vec<PartitionSet>,
     /// The owner of each partition.
     owners: BTreeMap<TopicIdPartition, usize>,
     /// The subscribers of the topic, sorted by rank, because in a large group the lowest rank is
     /// looked up thousands of times.
     candidates: BTreeSet<Rank>,
     /// The number of partitions of the topic that each subscriber has.
-    here: Vec<usize>,
+    topic_counts: Vec<usize>,
 }
 
 /// A subscriber's number of partitions in total, its number of partitions of the topic, and its
@@ -177,17 +180,17 @@ struct Balancer<'a> {
 type Rank = (usize, usize, usize);
 
 impl<'a> Balancer<'a> {
-    fn of(subscribers: &'a [Subscriber<'a>], shares: Vec<PartitionSet>) -> Self {
-        let owned = |(at, share): (usize, &PartitionSet)| {
-            share.iter().map(move |partition| (*partition, at)).collect::<Vec<_>>()
+    fn of(subscribers: &'a [Subscriber<'a>], assignments: Vec<PartitionSet>) -> Self {
+        let owned = |(at, assignment): (usize, &PartitionSet)| {
+            assignment.iter().map(move |partition| (*partition, at)).collect::<Vec<_>>()
         };
-        let owners = shares.iter().enumerate().flat_map(owned).collect();
-        let here = vec![0; subscribers.len()];
-        Self { subscribers, shares, owners, candidates: BTreeSet::new(), here }
+        let owners = assignments.iter().enumerate().flat_map(owned).collect();
+        let topic_counts = vec![0; subscribers.len()];
+        Self { subscribers, assignments, owners, candidates: BTreeSet::new(), topic_counts }
     }
 
     fn rank(&self, at: usize) -> Rank {
-        (self.shares[at].len(), self.here[at], at)
+        (self.assignments[at].len(), self.topic_counts[at], at)
     }
 
     /// Sets the subscribers of the next topics.
@@ -198,7 +201,7 @@ impl<'a> Balancer<'a> {
     /// Changes a subscriber's partitions, and updates its rank.
     fn change(&mut self, at: usize, change: impl FnOnce(&mut PartitionSet, &mut usize)) {
         self.candidates.remove(&self.rank(at));
-        change(&mut self.shares[at], &mut self.here[at]);
+        change(&mut self.assignments[at], &mut self.topic_counts[at]);
         self.candidates.insert(self.rank(at));
     }
 
@@ -215,20 +218,20 @@ impl<'a> Balancer<'a> {
             return false;
         }
         for owner in self.owners_of(topic) {
-            self.change(owner, |_, here| *here += 1);
+            self.change(owner, |_, topic_count| *topic_count += 1);
         }
         let mut partitions: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
         if from != Donors::None {
-            // In this order the donors alternate, so one pass levels them.
+            // In this order the donors alternate, so one pass balances them.
             let loads = self.loads_at_donation(topic);
             partitions.sort_by_cached_key(|(index, _)| Reverse((loads.get(index), *index)));
         }
         let mut has_moved = false;
         for (index, racks) in partitions {
-            has_moved |= self.settle((topic, index), racks, from);
+            has_moved |= self.assign_partition((topic, index), racks, from);
         }
         for owner in self.owners_of(topic) {
-            self.change(owner, |_, here| *here = 0);
+            self.change(owner, |_, topic_count| *topic_count = 0);
         }
         has_moved
     }
@@ -238,7 +241,7 @@ impl<'a> Balancer<'a> {
     fn loads_at_donation(&self, topic: TopicId) -> BTreeMap<PartitionIndex, usize> {
         let mut left = BTreeMap::new();
         let loads = self.owners.range(partitions_of(topic)).rev().map(|((_, index), owner)| {
-            let load = left.entry(*owner).or_insert_with(|| self.shares[*owner].len());
+            let load = left.entry(*owner).or_insert_with(|| self.assignments[*owner].len());
             *load -= 1;
             (*index, *load + 1)
         });
@@ -249,7 +252,7 @@ impl<'a> Balancer<'a> {
         self.owners.range(partitions_of(topic)).map(|(_, owner)| *owner).collect()
     }
 
-    fn settle(
+    fn assign_partition(
         &mut self,
         partition: TopicIdPartition,
         racks: &BTreeSet<Arc<str>>,
@@ -258,7 +261,7 @@ impl<'a> Balancer<'a> {
         let (least, most) = self.extremes();
         let owner = self.owners.get(&partition).copied();
         let keeps = |owner: usize| {
-            let has = self.shares[owner].len();
+            let has = self.assignments[owner].len();
             match from {
                 Donors::None => true,
                 _ if has < least + 2 => true,
@@ -271,14 +274,14 @@ impl<'a> Balancer<'a> {
         }
         let next = self.next(least, racks);
         if let Some(owner) = owner {
-            self.change(owner, |share, here| {
-                share.remove(&partition);
-                *here -= 1;
+            self.change(owner, |assignment, topic_count| {
+                assignment.remove(&partition);
+                *topic_count -= 1;
             });
         }
-        self.change(next, |share, here| {
-            share.insert(partition);
-            *here += 1;
+        self.change(next, |assignment, topic_count| {
+            assignment.insert(partition);
+            *topic_count += 1;
         });
         self.owners.insert(partition, next);
         true
@@ -287,10 +290,12 @@ impl<'a> Balancer<'a> {
     /// Returns a member with the fewest partitions: preferably in the rack of a replica, then with
     /// the fewest partitions of the topic.
     fn next(&self, least: usize, racks: &BTreeSet<Arc<str>>) -> usize {
-        let is_near = |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
+        let is_in_replica_rack =
+            |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
         let mut least_loaded = self.candidates.range((least, 0, 0)..(least + 1, 0, 0));
-        let near = least_loaded.clone().take(NEAR_SEARCH_MAX).find(|(.., at)| is_near(*at));
-        near.or_else(|| least_loaded.next()).expect("the topic has a subscriber").2
+        let in_replica_rack =
+            least_loaded.clone().take(RACK_SEARCH_MAX).find(|(.., at)| is_in_replica_rack(*at));
+        in_replica_rack.or_else(|| least_loaded.next()).expect("the topic has a subscriber").2
     }
 }
 
@@ -299,7 +304,7 @@ fn partitions_of(topic: TopicId) -> RangeInclusive<TopicIdPartition> {
 }
 
 fn range(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
-    let mut shares = vec![PartitionSet::new(); subscribers.len()];
+    let mut assignments = vec![PartitionSet::new(); subscribers.len()];
     for (mut candidates, topics) in topics_by_subscribers(subscribers) {
         // Static members are sorted by instance id, so they get the same partitions after a
         // restart.
@@ -311,10 +316,10 @@ fn range(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Partit
             )
         });
         for topic in topics {
-            assign_ranges(&candidates, topic, topic_racks[&topic].len(), &mut shares);
+            assign_ranges(&candidates, topic, topic_racks[&topic].len(), &mut assignments);
         }
     }
-    shares
+    assignments
 }
 
 /// Gives each member a range of consecutive partitions.
@@ -322,13 +327,13 @@ fn assign_ranges(
     candidates: &[usize],
     topic: TopicId,
     partitions: usize,
-    shares: &mut [PartitionSet],
+    assignments: &mut [PartitionSet],
 ) {
     let mut indexes = (0..).map(PartitionIndex).take(partitions);
     for (at, candidate) in candidates.iter().enumerate().take(partitions) {
         let more = usize::from(at < partitions % candidates.len());
         let run = indexes.by_ref().take(partitions / candidates.len() + more);
-        shares[*candidate].extend(run.map(|index| (topic, index)));
+        assignments[*candidate].extend(run.map(|index| (topic, index)));
     }
 }
 
@@ -363,7 +368,7 @@ mod tests {
             before: None,
         }));
         let racks = TopicRacks::from([(topic(0), vec![BTreeSet::new(); 80_000])]);
-        assert!(uniform(&subscribers, &racks).iter().all(|share| share.len() == 2));
+        assert!(uniform(&subscribers, &racks).iter().all(|assignment| assignment.len() == 2));
     }
 
     /// Regression: each pass over all partitions moved only a few of them.
@@ -379,7 +384,7 @@ mod tests {
     #[test]
     fn one_pass_levels_members_with_long_ranges() {
         let racks = vec![BTreeSet::new(); 600];
-        let shares = run_assignor(range, &[1, 1, 0], &[(topic(0), racks.clone())].into(), &[]);
+        let assignments = run_assignor(range, &[1, 1, 0], &[(topic(0), racks.clone())].into(), &[]);
         let id = MemberId::new("member");
         let topics = BTreeSet::from([topic(0)]);
         let subscribers = [(); 3].map(|()| Subscriber {
@@ -389,7 +394,7 @@ mod tests {
             topics: &topics,
             before: None,
         });
-        let mut balancer = Balancer::of(&subscribers, shares);
+        let mut balancer = Balancer::of(&subscribers, assignments);
         balancer.set_candidates(&[0, 1, 2]);
         balancer.assign_topic(topic(0), &racks, Donors::MostLoaded);
         assert_eq!(balancer.extremes(), (200, 200));
@@ -418,13 +423,16 @@ mod tests {
     /// Runs the assignor for members that subscribe to the topics whose bits are set.
     fn run_assignor(
         assignor: Assignor,
-        wants: &[u8],
+        subscription_bits: &[u8],
         topic_racks: &TopicRacks,
         before: &[PartitionSet],
     ) -> Vec<PartitionSet> {
-        let ids: Vec<MemberId> = (0..wants.len()).map(|at| at.to_string().into()).collect();
-        let topics = |wants: &u8| (0..3).filter(|bit| wants & (1 << bit) != 0).map(topic).collect();
-        let topics: Vec<BTreeSet<TopicId>> = wants.iter().map(topics).collect();
+        let ids: Vec<MemberId> =
+            (0..subscription_bits.len()).map(|at| at.to_string().into()).collect();
+        let topics = |subscription_bits: &u8| {
+            (0..3).filter(|bit| subscription_bits & (1 << bit) != 0).map(topic).collect()
+        };
+        let topics: Vec<BTreeSet<TopicId>> = subscription_bits.iter().map(topics).collect();
         let subscribers =
             ids.iter().zip(&topics).enumerate().map(|(at, (id, topics))| Subscriber {
                 id,
@@ -439,22 +447,22 @@ mod tests {
     proptest! {
         #[test]
         fn every_partition_is_assigned_to_exactly_one_subscriber(
-            wants in prop::collection::vec(0u8..8, 1..7),
+            subscription_bits in prop::collection::vec(0u8..8, 1..7),
             topics in prop::collection::vec(0u8..12, 3),
             fewer in 0usize..3,
         ) {
             let topic_racks = topic_racks(&topics);
             for (name, assignor) in ASSIGNORS {
-                let before = run_assignor(assignor, &wants[fewer.min(wants.len() - 1)..], &topic_racks, &[]);
-                let shares = run_assignor(assignor, &wants, &topic_racks, &before);
+                let before = run_assignor(assignor, &subscription_bits[fewer.min(subscription_bits.len() - 1)..], &topic_racks, &[]);
+                let assignments = run_assignor(assignor, &subscription_bits, &topic_racks, &before);
                 let mut given = PartitionSet::new();
-                for (share, wants) in shares.iter().zip(&wants) {
-                    for partition in share {
+                for (assignment, subscription_bits) in assignments.iter().zip(&subscription_bits) {
+                    for partition in assignment {
                         prop_assert!(given.insert(*partition), "{name}: {partition:?} is assigned twice");
-                        prop_assert!((0..3).any(|bit| wants & (1 << bit) != 0 && topic(bit) == partition.0));
+                        prop_assert!((0..3).any(|bit| subscription_bits & (1 << bit) != 0 && topic(bit) == partition.0));
                     }
                 }
-                let is_wanted = |bit: &usize| wants.iter().any(|wants| wants & (1 << bit) != 0);
+                let is_wanted = |bit: &usize| subscription_bits.iter().any(|subscription_bits| subscription_bits & (1 << bit) != 0);
                 let wanted: usize = (0..3).filter(is_wanted).map(|bit| usize::from(topics[bit])).sum();
                 prop_assert_eq!(given.len(), wanted, "{}", name);
             }
@@ -465,8 +473,8 @@ mod tests {
             let topic_racks = topic_racks(&[count, 3, 0]);
             let before = run_assignor(uniform, &vec![3; members], &topic_racks, &[]);
             let after = run_assignor(uniform, &vec![3; members + joins], &topic_racks, &before);
-            for shares in [&before, &after] {
-                let sizes = || shares.iter().map(PartitionSet::len);
+            for assignments in [&before, &after] {
+                let sizes = || assignments.iter().map(PartitionSet::len);
                 prop_assert!(sizes().max() <= sizes().min().map(|least| least + 1));
             }
             let moved: usize = after.iter().skip(members).map(PartitionSet::len).sum();
@@ -479,17 +487,18 @@ mod tests {
     #[test]
     fn a_member_that_gives_up_partitions_keeps_the_first_ones() {
         let topic_racks = topic_racks(&[6]);
-        let mut shares = Vec::new();
+        let mut assignments = Vec::new();
         for expected in [
             &[&[0, 1, 2, 3, 4, 5][..]][..],
             &[&[0, 1, 2], &[3, 4, 5]],
             &[&[0, 1], &[3, 4], &[2, 5]],
         ] {
-            shares = run_assignor(uniform, &vec![1; expected.len()], &topic_racks, &shares);
-            let numbers = |share: &PartitionSet| {
-                share.iter().map(|partition| partition.1.get()).collect::<Vec<_>>()
+            assignments =
+                run_assignor(uniform, &vec![1; expected.len()], &topic_racks, &assignments);
+            let numbers = |assignment: &PartitionSet| {
+                assignment.iter().map(|partition| partition.1.get()).collect::<Vec<_>>()
             };
-            assert_eq!(shares.iter().map(numbers).collect::<Vec<_>>(), expected);
+            assert_eq!(assignments.iter().map(numbers).collect::<Vec<_>>(), expected);
         }
     }
 
@@ -502,22 +511,24 @@ mod tests {
 
     #[test]
     fn a_range_has_the_same_partition_numbers_in_each_topic() {
-        let numbers = |share: &PartitionSet, of: u8| {
-            share
+        let numbers = |assignment: &PartitionSet, of: u8| {
+            assignment
                 .iter()
                 .filter(|partition| partition.0 == topic(of))
                 .map(|partition| partition.1.get())
                 .collect::<Vec<_>>()
         };
-        let shares = run_assignor(range, &[3, 3, 3], &topic_racks(&[7, 7, 0]), &[]);
-        assert_eq!(numbers(&shares[0], 0), [0, 1, 2]);
-        assert_eq!(numbers(&shares[2], 0), [5, 6]);
-        assert!(shares.iter().all(|share| numbers(share, 0) == numbers(share, 1)));
+        let assignments = run_assignor(range, &[3, 3, 3], &topic_racks(&[7, 7, 0]), &[]);
+        assert_eq!(numbers(&assignments[0], 0), [0, 1, 2]);
+        assert_eq!(numbers(&assignments[2], 0), [5, 6]);
+        assert!(
+            assignments.iter().all(|assignment| numbers(assignment, 0) == numbers(assignment, 1))
+        );
     }
 
     #[test]
     fn among_equal_assignments_partitions_stay_in_their_rack() {
-        let shares = run_assignor(uniform, &[0, 1, 1], &topic_racks(&[8, 0, 0]), &[]);
-        assert!(shares[1].iter().all(|(_, index)| index.get() % 2 == 0), "{shares:?}");
+        let assignments = run_assignor(uniform, &[0, 1, 1], &topic_racks(&[8, 0, 0]), &[]);
+        assert!(assignments[1].iter().all(|(_, index)| index.get() % 2 == 0), "{assignments:?}");
     }
 }

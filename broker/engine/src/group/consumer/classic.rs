@@ -34,14 +34,18 @@ impl ConsumerGroup {
         id: &MemberId,
         instance: Option<&InstanceId>,
     ) -> Result<(&ClassicMember, Current), ErrorCode> {
-        self.check_name(id, instance)?;
+        self.check_instance_id(id, instance)?;
         let member = self.members.get(id).and_then(|member| member.classic.as_ref());
         member.map(|classic| (classic, self.current(id))).ok_or(ErrorCode::UnknownMemberId)
     }
 
     /// Fences a member whose instance id belongs to another member now. Otherwise the two would
     /// replace each other forever.
-    fn check_name(&self, id: &MemberId, instance: Option<&InstanceId>) -> Result<(), ErrorCode> {
+    fn check_instance_id(
+        &self,
+        id: &MemberId,
+        instance: Option<&InstanceId>,
+    ) -> Result<(), ErrorCode> {
         check_holder(id, instance.and_then(|instance| self.holder(instance)))
     }
 
@@ -102,7 +106,7 @@ impl Coordinator {
         }
         let group = self.stored.consumer_group(&request.group).ok_or(ErrorCode::UnknownMemberId)?;
         if !is_new {
-            group.check_name(&member_id, request.instance_id.as_ref())?;
+            group.check_instance_id(&member_id, request.instance_id.as_ref())?;
         }
         let known = group.members.contains_key(&member_id).then(|| group.current(&member_id));
         let heartbeat = ConsumerHeartbeat {
@@ -124,7 +128,8 @@ impl Coordinator {
                 known.map(|_| resolve_partitions(&sent.owned, &request.image)).unwrap_or_default(),
             ),
             session_timeout: request.session_timeout,
-            // A classic member would rejoin again and again until the targets are new.
+            // A classic member would rejoin again and again until the target assignment is
+            // recomputed.
             assignment_interval: Duration::ZERO,
             image: Arc::clone(&request.image),
             classic: Some(ClassicMember {
@@ -186,11 +191,11 @@ impl Coordinator {
         self.timers.set(Timer::Session(request.group.clone(), request.member_id.clone()), until);
         // Limit the time that the member has to rejoin, because its new partitions are not consumed
         // until it does.
-        let late = Timer::Revoke(request.group.clone(), request.member_id.clone());
+        let revoke_timer = Timer::Revoke(request.group.clone(), request.member_id.clone());
         if must_rejoin {
-            self.timers.set_first(late, now.instant.after(rebalance_timeout))
+            self.timers.set_first(revoke_timer, now.instant.after(rebalance_timeout))
         } else {
-            self.timers.cancel(&late)
+            self.timers.cancel(&revoke_timer)
         }
         Some(if must_rejoin { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
     }
