@@ -3,7 +3,7 @@
 //!
 //! The console sends its own requests to the brokers as that tenant. It therefore never waits for
 //! memory, which only those requests could free, and it reserves no more than stored state may, so
-//! that they can still pass.
+//! that they are still admitted.
 
 use std::sync::Arc;
 

@@ -38,7 +38,7 @@ pub fn is_among(host: &str, names: &[String]) -> bool {
 
 /// Returns whether a browser has sent the request on behalf of another site. Browsers send
 /// `Sec-Fetch-Site` only to HTTPS and loopback addresses, and `Origin` to all. A request with
-/// neither does not come from a current browser, and the form's token decides alone.
+/// neither does not come from a current browser, and only the form's token protects it.
 pub fn is_cross_site(headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     match (text("sec-fetch-site"), text("origin")) {

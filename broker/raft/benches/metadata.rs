@@ -29,7 +29,7 @@ use uuid::Uuid;
 
 const SIZES: [usize; 3] = [10_000, 30_000, 100_000];
 /// The number of partitions of each topic. Every broker has a replica of each.
-const OF_A_TOPIC: usize = 1_000;
+const PARTITIONS_PER_TOPIC: usize = 1_000;
 const CONTROLLERS: [i32; 3] = [1, 2, 3];
 const BROKERS: [i32; 3] = [11, 12, 13];
 const LIMIT: Duration = Duration::from_secs(600);
@@ -71,8 +71,8 @@ fn directory(id: i32) -> DirectoryId {
     DirectoryId::from_random(u128::try_from(id).expect("it is positive") << 8)
 }
 
-async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
-    let log_dir = home.join(id.to_string());
+async fn open(root: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
+    let log_dir = root.join(id.to_string());
     std::fs::create_dir_all(&log_dir).expect("a directory");
     let member = |id: i32| {
         let endpoints = vec![endpoint(id)];
@@ -98,7 +98,7 @@ async fn open(home: &Path, id: i32, hosts: &Hosts) -> Arc<RaftHost> {
 }
 
 /// Registers a broker, and sends its heartbeats until the returned task is aborted.
-async fn live(host: &Arc<RaftHost>, id: NodeId) -> (i64, JoinHandle<()>) {
+async fn start_broker(host: &Arc<RaftHost>, id: NodeId) -> (i64, JoinHandle<()>) {
     let registration = RegisterBroker {
         id,
         cluster_id: None,
@@ -119,20 +119,20 @@ async fn live(host: &Arc<RaftHost>, id: NodeId) -> (i64, JoinHandle<()>) {
         want_shut_down: false,
         read_only: false,
     };
-    let living = tokio::spawn(async move {
+    let heartbeats = tokio::spawn(async move {
         loop {
             let _ = host.submit(heartbeat).await;
             sleep(Duration::from_millis(500)).await;
         }
     });
-    (epoch, living)
+    (epoch, heartbeats)
 }
 
 fn topic(number: usize) -> CreateTopics {
     let topic = NewTopic {
         name: format!("topic-{number}"),
         id: TopicId(Uuid::from_u128(number as u128 + 1_000)),
-        partitions: OF_A_TOPIC as i32,
+        partitions: PARTITIONS_PER_TOPIC as i32,
         replication_factor: BROKERS.len() as i16,
         assignments: Vec::new(),
         configs: Vec::new(),
@@ -140,9 +140,9 @@ fn topic(number: usize) -> CreateTopics {
     CreateTopics { topics: vec![topic], validate_only: false }
 }
 
-async fn until(host: &RaftHost, is_so: impl Fn(&Image) -> bool) {
+async fn until(host: &RaftHost, condition: impl Fn(&Image) -> bool) {
     let mut images = host.subscribe();
-    drop(images.wait_for(|image| is_so(image)).await.expect("the controller runs"));
+    drop(images.wait_for(|image| condition(image)).await.expect("the controller runs"));
 }
 
 fn partitions(image: &Image) -> usize {
@@ -156,10 +156,10 @@ fn leads(image: &Image, id: NodeId) -> bool {
 
 async fn measure(size: usize) {
     let clock = Clock::system();
-    let home = tempfile::tempdir().expect("a directory");
+    let root = tempfile::tempdir().expect("a directory");
     let seconds = |since| clock.instant().since(since).as_secs_f64();
     let hosts = Hosts::default();
-    let all: Vec<_> = join_all(CONTROLLERS.map(|id| open(home.path(), id, &hosts))).await;
+    let all: Vec<_> = join_all(CONTROLLERS.map(|id| open(root.path(), id, &hosts))).await;
     let random = Random::system();
     let joined =
         join_all(all.iter().map(|host| host.join_cluster(None, Vec::new(), &random))).await;
@@ -170,23 +170,23 @@ async fn measure(size: usize) {
     let last = &all[2];
     let mut brokers = Vec::new();
     for id in BROKERS {
-        brokers.push(live(first, NodeId(id)).await);
+        brokers.push(start_broker(first, NodeId(id)).await);
     }
     until(first, |image| image.brokers().active().count() == BROKERS.len()).await;
 
     let began = clock.instant();
-    for number in 0..size / OF_A_TOPIC {
-        let made = first.submit_within(topic(number), LIMIT).await.expect("an answer");
-        for made in made {
-            drop(made.expect("it is new"));
+    for number in 0..size / PARTITIONS_PER_TOPIC {
+        let results = first.submit_within(topic(number), LIMIT).await.expect("an answer");
+        for result in results {
+            drop(result.expect("it is new"));
         }
     }
     until(last, |image| partitions(image) == size).await;
     let created = seconds(began);
 
     let victim = NodeId(BROKERS[2]);
-    let (epoch, living) = &brokers[2];
-    living.abort();
+    let (epoch, heartbeats) = &brokers[2];
+    heartbeats.abort();
     let began = clock.instant();
     let gone = BrokerGone { id: victim, epoch: *epoch };
     first.submit_within(gone, LIMIT).await.expect("an answer").expect("the topic exists");
@@ -206,7 +206,7 @@ async fn measure(size: usize) {
     hosts.lock().remove(&endpoint(CONTROLLERS[2]).port);
     last.shutdown().await;
     let began = clock.instant();
-    let again = open(home.path(), CONTROLLERS[2], &hosts).await;
+    let again = open(root.path(), CONTROLLERS[2], &hosts).await;
     until(&again, |image| partitions(image) == size && !leads(image, victim)).await;
     let restarted = seconds(began);
 
@@ -214,8 +214,8 @@ async fn measure(size: usize) {
         "| {size} | {created:.2} | {failed_over:.2} | {taken:.3} | {:.1} | {read:.3} | {restarted:.2} |",
         snapshot.len() as f64 / 1e6
     );
-    for (_, living) in brokers.iter() {
-        living.abort();
+    for (_, heartbeats) in brokers.iter() {
+        heartbeats.abort();
     }
     let running: Vec<_> = hosts.lock().values().cloned().collect();
     join_all(running.iter().map(|host| host.shutdown())).await;

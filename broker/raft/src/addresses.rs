@@ -37,9 +37,9 @@ impl Addresses {
         if let Some(known) = known {
             return Arc::clone(known);
         }
-        let now = configured.cloned().unwrap_or_else(|| member.endpoints.clone().into());
-        members.insert(id, Arc::clone(&now));
-        now
+        let current = configured.cloned().unwrap_or_else(|| member.endpoints.clone().into());
+        members.insert(id, Arc::clone(&current));
+        current
     }
 
     /// Returns the addresses of a member; empty if it has no controller listener.

@@ -34,7 +34,9 @@ use storage::checkpoint::{read_if_exists, replace};
 use storage::dir::{DirectoryId, METADATA_DIR};
 use storage::disk::{AnyDisk, Disk};
 
-use super::snapshot::{AppliedState, DecodeError, Snapshot, SnapshotBytes, seal, unseal};
+use super::snapshot::{
+    AppliedState, DecodeError, Snapshot, SnapshotBytes, verify_checksum, with_checksum,
+};
 use super::types::{LeaderId, LogId, Member, Membership, StoredMembership, Vote, error_text};
 
 const FILE_NAME: &str = "adopted";
@@ -85,7 +87,7 @@ impl Adopted {
         self.voters.put(&mut content);
         let level = self.image.features().metadata_version();
         framing::encode(&self.image.to_records(), level, &mut content);
-        replace(disk, &log_dir.join(METADATA_DIR), FILE_NAME, &seal(MAGIC, &content))
+        replace(disk, &log_dir.join(METADATA_DIR), FILE_NAME, &with_checksum(MAGIC, &content))
     }
 
     /// Reads the metadata that a metadata dir has adopted. Returns `None` if there is none.
@@ -141,7 +143,7 @@ impl Adopted {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let mut input = unseal(bytes, MAGIC, VERSION, "the adopted metadata")?;
+        let mut input = verify_checksum(bytes, MAGIC, VERSION, "the adopted metadata")?;
         let end = Field::take(&mut input)?;
         let voters = Field::take(&mut input)?;
         let records = framing::decode(input.bytes(input.left())?)?;

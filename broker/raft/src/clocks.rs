@@ -67,13 +67,13 @@ impl Clocks {
     /// Returns how far the clock of each node except `asking` is ahead of ours. Accounts for any
     /// jump of our clock since the readings arrived.
     pub(crate) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
-        let mut heard = self.0.lock();
-        heard.retain(|_, (_, at)| now.instant.since(*at) <= READING_AGE_MAX);
+        let mut readings = self.0.lock();
+        readings.retain(|_, (_, at)| now.instant.since(*at) <= READING_AGE_MAX);
         let ahead = |(wall_ms, at): &(i64, Instant)| {
             let since = i64::try_from(now.instant.since(*at).as_millis()).unwrap_or(i64::MAX);
             wall_ms.saturating_add(since).saturating_sub(now.wall.get())
         };
-        heard.iter().filter(|(node, _)| **node != asking).map(|(_, one)| ahead(one)).collect()
+        readings.iter().filter(|(node, _)| **node != asking).map(|(_, one)| ahead(one)).collect()
     }
 }
 

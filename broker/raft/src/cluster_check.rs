@@ -83,7 +83,7 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
 /// voter's address. This must not stop a healthy majority, so a voter only logs a warning. An
 /// observer fails only if it can reach no member of its own cluster.
 fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo]) -> Option<String> {
-    let votes = members.voters.iter().any(|voter| voter.directory_id == me.directory_id);
+    let is_voter = members.voters.iter().any(|voter| voter.directory_id == me.directory_id);
     let is_ours = |other: &&NodeInfo| {
         other.directory_id != me.directory_id && other.cluster_id == me.cluster_id
     };
@@ -95,7 +95,7 @@ fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo])
             voter.id == other.node_id && voter.directory_id != me.directory_id
         };
         let is_replaced = members.voters.iter().any(has_same_node_id);
-        if !is_replaced || !(votes || reaches_ours) {
+        if !is_replaced || !(is_voter || reaches_ours) {
             return Some(why);
         }
         tracing::warn!("a node from another cluster is using a controller's address: {why}");
@@ -120,7 +120,7 @@ mod tests {
 
     use super::*;
 
-    fn introduction(id: i32, cluster: &str) -> NodeInfo {
+    fn node_info(id: i32, cluster: &str) -> NodeInfo {
         NodeInfo {
             node_id: NodeId(id),
             directory_id: DirectoryId::from_random(u128::try_from(id).expect("small") << 8),
@@ -134,8 +134,8 @@ mod tests {
 
     /// Runs the check against another configured controller, as a member of a cluster with these
     /// voters.
-    fn met(voters: &[i32], other: &NodeInfo, ours_answers: bool) -> Option<String> {
-        let of_ours = |id| introduction(id, "ours");
+    fn run_check(voters: &[i32], other: &NodeInfo, ours_answers: bool) -> Option<String> {
+        let of_ours = |id| node_info(id, "ours");
         let voter =
             |id: &i32| ReplicaInfo::without_progress(NodeId(*id), of_ours(*id).directory_id);
         let voters = voters.iter().map(voter).collect();
@@ -149,16 +149,19 @@ mod tests {
     fn a_member_rejects_foreign_controllers_unless_they_replace_one_of_its_own() {
         let theirs = |id| NodeInfo {
             directory_id: DirectoryId::from_random(99 << 8),
-            ..introduction(id, "theirs")
+            ..node_info(id, "theirs")
         };
-        assert!(met(&[1], &theirs(2), false).is_some(), "each was a cluster of its own");
-        assert!(met(&[1], &theirs(1), false).is_some(), "the same, with equal node ids");
-        assert!(met(&[1, 2, 3], &theirs(4), true).is_some(), "no voter here has that node id");
-        assert!(met(&[1, 2, 3], &theirs(3), true).is_none(), "the majority is healthy");
-        assert!(met(&[1, 2, 3], &theirs(3), false).is_none(), "it may be the first to start");
-        assert!(met(&[2, 3], &theirs(3), false).is_some(), "a broker with wrong addresses");
-        assert!(met(&[2, 3], &theirs(3), true).is_none(), "a broker with one wrong address");
+        assert!(run_check(&[1], &theirs(2), false).is_some(), "each was a cluster of its own");
+        assert!(run_check(&[1], &theirs(1), false).is_some(), "the same, with equal node ids");
+        assert!(
+            run_check(&[1, 2, 3], &theirs(4), true).is_some(),
+            "no voter here has that node id"
+        );
+        assert!(run_check(&[1, 2, 3], &theirs(3), true).is_none(), "the majority is healthy");
+        assert!(run_check(&[1, 2, 3], &theirs(3), false).is_none(), "it may be the first to start");
+        assert!(run_check(&[2, 3], &theirs(3), false).is_some(), "a broker with wrong addresses");
+        assert!(run_check(&[2, 3], &theirs(3), true).is_none(), "a broker with one wrong address");
         let empty = NodeInfo { has_log: false, ..theirs(2) };
-        assert!(met(&[1], &empty, false).is_none(), "it has no log yet");
+        assert!(run_check(&[1], &empty, false).is_none(), "it has no log yet");
     }
 }

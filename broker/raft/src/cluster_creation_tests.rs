@@ -62,10 +62,10 @@ async fn create_with_a_power_cut(victim: i32, cut: u64) -> bool {
         joining.push(start(&mut quorum, id).await.expect("the log opens"));
     }
     quorum.disks[&victim].cut_power_after(cut);
-    let first_life = start(&mut quorum, victim).await;
+    let first_start = start(&mut quorum, victim).await;
     sleep(Duration::from_secs(4)).await;
     let was_cut = !quorum.disks[&victim].is_powered();
-    match first_life {
+    match first_start {
         Some(task) => {
             task.abort();
             quorum.kill(victim).await;

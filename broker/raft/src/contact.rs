@@ -2,9 +2,9 @@
 //! their brokers.
 //!
 //! Raft pushes entries, so a leader keeps its quorum while only its outgoing connections work.
-//! Heartbeats come in, however, and the sessions would expire. Each other voter therefore calls the
-//! leader regularly, as Kafka's voters do with their fetches (KIP-595), and the leader needs the
-//! calls of a majority (KIP-996 calls this Check Quorum).
+//! Brokers' heartbeats need incoming connections, however, so their sessions would expire. Each
+//! other voter therefore calls the leader regularly, as Kafka's voters do with their fetches
+//! (KIP-595), and the leader needs the calls of a majority (KIP-996 calls this Check Quorum).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -128,8 +128,13 @@ impl Contact {
 
     /// Calls the leader, or checks that others call this node. Runs for as long as the controller's
     /// loop.
-    pub(crate) async fn watch(self, raft: Raft, peers: FailureDetector, session: Duration) {
-        let FailureDetector { node, images, quorum: mut quorums, transport, .. } = peers;
+    pub(crate) async fn watch(
+        self,
+        raft: Raft,
+        failure_detector: FailureDetector,
+        session: Duration,
+    ) {
+        let FailureDetector { node, images, quorum: mut quorums, transport, .. } = failure_detector;
         let votes = |quorum: &QuorumInfo| quorum.voters.len() > 1 && quorum.is_voter(node);
         while quorums.wait_for(votes).await.is_ok() {
             let quorum = quorums.borrow().clone();

@@ -168,8 +168,8 @@ impl ControllerLoop {
         let raft = self.components.raft.clone();
         let session = self.deps.controller.session_timeout;
         let contact = self.components.contact.clone();
-        let peers = self.failure_detector.clone();
-        let watch = move || contact.clone().watch(raft.clone(), peers.clone(), session);
+        let detector = self.failure_detector.clone();
+        let watch = move || contact.clone().watch(raft.clone(), detector.clone(), session);
         let watch = tokio::spawn(restart_after_panics("the contact with the quorum", watch));
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
@@ -198,7 +198,7 @@ impl ControllerLoop {
             self.handle_metrics(&seen).await?;
             self.propose();
             self.send_answers();
-            let tick_pause = self.regulate_ticks(seen.state);
+            let tick_pause = self.update_ticking(seen.state);
             let wake = self.until_wake().min(tick_pause.unwrap_or(Duration::MAX));
             tokio::select! {
                 biased;
@@ -277,7 +277,7 @@ impl ControllerLoop {
 
     /// Runs Raft's timer, which ticks twenty times a second, only while it may have work. Returns
     /// the time until it may be needed again.
-    fn regulate_ticks(&mut self, state: ServerState) -> Option<Duration> {
+    fn update_ticking(&mut self, state: ServerState) -> Option<Duration> {
         let follows = matches!(state, ServerState::Follower | ServerState::Learner);
         let tick_pause = if follows { self.components.contact.tick_pause() } else { None };
         let is_ticking = self.has_peers && tick_pause.is_none();

@@ -141,9 +141,10 @@ impl RaftHost {
             let is_named = options.controllers.iter().any(|named| named.id == Some(me.node_id));
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_current = !has_moved && member.features == me.features;
-            let is_settled = is_current && (votes || options.role == QuorumRole::Observer);
-            let is_heard = self.is_leader() || self.local.hears_leader(2 * LIVENESS_TIMEOUT);
-            if is_settled && has_joined() && is_heard {
+            let is_up_to_date = is_current && (votes || options.role == QuorumRole::Observer);
+            let has_contact =
+                self.is_leader() || self.local.has_leader_contact(2 * LIVENESS_TIMEOUT);
+            if is_up_to_date && has_joined() && has_contact {
                 failed_checks = 0;
                 sleep(MEMBERSHIP_CHECK_INTERVAL).await;
                 continue;
@@ -151,7 +152,7 @@ impl RaftHost {
             failed_checks += 1;
             // A node that was removed while it was unreachable is not told: its own log still lists
             // it as a member.
-            if !is_settled || failed_checks > FAILED_CHECKS_MAX {
+            if !is_up_to_date || failed_checks > FAILED_CHECKS_MAX {
                 let known = self.known_controllers(&options.controllers);
                 log_if_new(&mut last_logged, self.request_join(&me, options, known).await);
             }

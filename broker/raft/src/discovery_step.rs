@@ -134,11 +134,10 @@ fn contradiction(
 
 /// Returns a controller's entry in the first membership. The address of a controller with a
 /// configured id comes from the configuration.
-fn initial_voter(introduction: &NodeInfo, named: &ConfiguredController) -> Member {
-    let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
-    let endpoints =
-        if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };
-    Member { node_id: introduction.node_id, endpoints, features: introduction.features.clone() }
+fn initial_voter(node_info: &NodeInfo, named: &ConfiguredController) -> Member {
+    let advertises = named.id.is_none() && !node_info.endpoints.is_empty();
+    let endpoints = if advertises { node_info.endpoints.clone() } else { named.endpoints.to_vec() };
+    Member { node_id: node_info.node_id, endpoints, features: node_info.features.clone() }
 }
 
 #[cfg(test)]
@@ -150,7 +149,7 @@ mod tests {
     use crate::adopted::LogEnd;
     use crate::message::QuorumRole;
 
-    fn introduction(id: i32, has_log: bool) -> NodeInfo {
+    fn node_info(id: i32, has_log: bool) -> NodeInfo {
         let directory_id = DirectoryId::from_random(u128::try_from(id).expect("small") << 8);
         NodeInfo {
             node_id: NodeId(id),
@@ -174,35 +173,30 @@ mod tests {
     fn step_of(me: i32, answers: [Result<NodeInfo, String>; 2]) -> DiscoveryStep {
         let options = options([1, 2, 3].map(named).into());
         let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
-        next_step(
-            &introduction(me, false),
-            None,
-            &options,
-            &others.zip(answers).collect::<Vec<_>>(),
-        )
+        next_step(&node_info(me, false), None, &options, &others.zip(answers).collect::<Vec<_>>())
     }
 
     #[test]
     fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
-        let empty = |id| Ok(introduction(id, false));
+        let empty = |id| Ok(node_info(id, false));
         assert!(
             matches!(step_of(1, [empty(2), empty(3)]), DiscoveryStep::Create(all) if all.len() == 3)
         );
         assert!(matches!(step_of(2, [empty(1), empty(3)]), DiscoveryStep::Wait(_)));
         assert!(matches!(step_of(1, [empty(2), Err("refused".into())]), DiscoveryStep::Wait(_)));
-        let there = step_of(1, [empty(2), Ok(introduction(3, true))]);
-        assert!(matches!(there, DiscoveryStep::Join(members) if members.len() == 1));
+        let existing = step_of(1, [empty(2), Ok(node_info(3, true))]);
+        assert!(matches!(existing, DiscoveryStep::Join(members) if members.len() == 1));
         assert!(matches!(step_of(1, [empty(2), empty(5)]), DiscoveryStep::Refuse(_)));
     }
 
     #[test]
     fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
-        let here = || ConfiguredController { id: None, endpoints: Vec::new().into() };
+        let without_id = || ConfiguredController { id: None, endpoints: Vec::new().into() };
         let next_step = |me: i32, others: &[i32]| {
-            let options = options(others.iter().map(|_| here()).collect());
-            let answers = others.iter().map(|id| Ok(introduction(*id, false)));
+            let options = options(others.iter().map(|_| without_id()).collect());
+            let answers = others.iter().map(|id| Ok(node_info(*id, false)));
             let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
-            next_step(&introduction(me, false), None, &options, &answers)
+            next_step(&node_info(me, false), None, &options, &answers)
         };
         assert!(matches!(next_step(1, &[1]), DiscoveryStep::Create(all) if all.len() == 1));
         assert!(matches!(next_step(1, &[1, 2, 3]), DiscoveryStep::Create(all) if all.len() == 3));
@@ -215,7 +209,7 @@ mod tests {
     fn controllers_of_different_clusters_do_not_merge() {
         let of = |id, cluster: &str| NodeInfo {
             cluster_id: Some(cluster.into()),
-            ..introduction(id, false)
+            ..node_info(id, false)
         };
         let options = options([1, 2].map(named).into());
         let theirs = |theirs| {
@@ -236,7 +230,7 @@ mod tests {
         let of = |id: i32| {
             let end = ends[usize::try_from(id - 1).expect("small")];
             let end = end.map(|end| LogEnd { epoch: LeaderEpoch(end.0), offset: Offset(end.1) });
-            NodeInfo { adopted: end, ..introduction(id, false) }
+            NodeInfo { adopted: end, ..node_info(id, false) }
         };
         [1, 2, 3].map(|me| {
             let voters = [1, 2, 3].map(NodeId).to_vec();
@@ -265,8 +259,8 @@ mod tests {
     fn the_only_restored_controller_creates_the_cluster() {
         let options = options([1, 2].map(named).into());
         let adopted = Adopted::restored(Image::default());
-        let empty = introduction(1, false);
-        let restored = NodeInfo { adopted: Some(adopted.end), ..introduction(2, false) };
+        let empty = node_info(1, false);
+        let restored = NodeInfo { adopted: Some(adopted.end), ..node_info(2, false) };
         let first =
             next_step(&empty, None, &options, &[(&options.controllers[1], Ok(restored.clone()))]);
         assert!(matches!(first, DiscoveryStep::Wait(_)));

@@ -92,7 +92,7 @@ mod tests {
         out
     }
 
-    fn same<T: Field<Openraft> + PartialEq + std::fmt::Debug>(value: &T) {
+    fn assert_round_trip<T: Field<Openraft> + PartialEq + std::fmt::Debug>(value: &T) {
         assert_eq!(T::take(&mut Reader::new(&bytes(value))).as_ref(), Ok(value));
     }
 
@@ -119,19 +119,19 @@ mod tests {
     #[test]
     fn votes_and_entries_are_read_back_as_written() {
         let log_id = log_id(7, dir(1), 42);
-        same(&log_id);
-        same(&Vote::new(7, dir(1)));
-        same(&Vote::new_committed(8, dir(2)));
-        same(&membership());
-        same(&StoredMembership::new(Some(log_id), membership()));
-        same(&StoredMembership::default());
+        assert_round_trip(&log_id);
+        assert_round_trip(&Vote::new(7, dir(1)));
+        assert_round_trip(&Vote::new_committed(8, dir(2)));
+        assert_round_trip(&membership());
+        assert_round_trip(&StoredMembership::new(Some(log_id), membership()));
+        assert_round_trip(&StoredMembership::default());
         let payloads = [
             Payload::Blank,
             Payload::Normal(Batch { records: [1, 2, 3].into() }),
             Payload::Membership(membership()),
         ];
         for payload in payloads {
-            same(&Entry { log_id, payload });
+            assert_round_trip(&Entry { log_id, payload });
         }
     }
 

@@ -157,7 +157,7 @@ impl RaftHost {
     /// even though its own requests succeed. `session` is `broker.session.timeout.ms`.
     pub fn is_reachable(&self, session: Duration) -> bool {
         if !self.is_leader() {
-            return self.local.hears_leader(Duration::from_millis(ELECTION_MS.0));
+            return self.local.has_leader_contact(Duration::from_millis(ELECTION_MS.0));
         }
         // If most voters cannot reach the active controller, it will soon resign. It will then get
         // no messages from the new leader either.
@@ -213,16 +213,16 @@ impl RaftHost {
     /// respond in time.
     #[boxed]
     pub async fn describe_quorum(&self) -> QuorumInfo {
-        let here = self.quorum();
-        let Some(leader) = here.leading().filter(|leader| leader.id != self.node) else {
-            return here;
+        let local_view = self.quorum();
+        let Some(leader) = local_view.leading().filter(|leader| leader.id != self.node) else {
+            return local_view;
         };
         let message = Message::Describe.encode(Some(leader.directory_id), self.node);
         let answer = self.transport.call(&leader.endpoints, MessageClass::Requests, message);
-        let Ok(Ok(answer)) = timeout(DESCRIBE_WAIT, answer).await else { return here };
+        let Ok(Ok(answer)) = timeout(DESCRIBE_WAIT, answer).await else { return local_view };
         match Response::decode(&answer) {
-            Ok(Response::Described(there)) => there,
-            _ => here,
+            Ok(Response::Described(leader_view)) => leader_view,
+            _ => local_view,
         }
     }
 
@@ -293,15 +293,15 @@ impl RaftHost {
         let answer =
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match answer.map(|answer| Response::decode(&answer)) {
-            Ok(Ok(Response::ClockOffsets(heard))) => {
+            Ok(Ok(Response::ClockOffsets(offsets))) => {
                 // The controller is assumed to have read its clock halfway between request and
                 // response.
                 let half = clock.instant().since(sent_at.instant).as_millis() / 2;
                 let ours =
                     sent_at.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
-                let controller = heard.wall_ms.saturating_sub(ours);
+                let controller = offsets.wall_ms.saturating_sub(ours);
                 let others =
-                    heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
+                    offsets.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
                 ClockComparison::Ahead(others.chain([controller]).collect())
             }
             Ok(Ok(Response::Refused(_))) => ClockComparison::NoReadings,

@@ -177,14 +177,14 @@ impl Members {
     /// Waits until a member has the log up to `index`. A voter that is not running could leave the
     /// quorum without a majority.
     async fn wait_for_copy(&self, id: DirectoryId, node: NodeId, index: u64) -> Result<(), String> {
-        let is_over = move |metrics: &Metrics| match &metrics.replication {
+        let has_copied = move |metrics: &Metrics| match &metrics.replication {
             Some(copies) if metrics.id != id => {
                 copies.get(&id).and_then(Option::as_ref).is_some_and(|last| last.index >= index)
             }
             _ => true,
         };
         let wait = self.raft.wait(None);
-        let Ok(metrics) = timeout(CATCH_UP_WAIT_MAX, wait.metrics(is_over, "copy")).await else {
+        let Ok(metrics) = timeout(CATCH_UP_WAIT_MAX, wait.metrics(has_copied, "copy")).await else {
             return Err(format!(
                 "node {node} with directory.id {id} has not copied the metadata log within {CATCH_UP_WAIT_MAX:?}, so it \
                  remains an observer. Check that it is running and reachable, and try again"
@@ -323,8 +323,8 @@ fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Response>
 
 /// Returns whether any of these members has responded recently.
 fn is_alive(metrics: &Metrics, these: &BTreeSet<DirectoryId>) -> bool {
-    let heard = metrics.heartbeat.iter().flatten().filter(|(id, _)| these.contains(*id));
-    heard.filter_map(|(_, at)| at.as_ref()).any(|at| at.elapsed() < LIVENESS_TIMEOUT)
+    let heartbeats = metrics.heartbeat.iter().flatten().filter(|(id, _)| these.contains(*id));
+    heartbeats.filter_map(|(_, at)| at.as_ref()).any(|at| at.elapsed() < LIVENESS_TIMEOUT)
 }
 
 /// Returns the features that the other nodes of the cluster support.

@@ -432,12 +432,12 @@ mod tests {
             Message::TransferLeader(TransferLeaderRequest::new(vote, dir(3), Some(last))),
         ];
         for message in messages {
-            let (to, heard) = {
+            let (to, decoded) = {
                 let bytes = message.encode(Some(dir(4)), NodeId(9));
                 assert_eq!(Message::sender(&bytes), Some(NodeId(9)));
                 Message::decode(&bytes).expect("it was just sent")
             };
-            assert_eq!((to, format!("{heard:?}")), (Some(dir(4)), format!("{message:?}")));
+            assert_eq!((to, format!("{decoded:?}")), (Some(dir(4)), format!("{message:?}")));
         }
         let answers = [
             Response::Voted(VoteResponse::new(vote, Some(last), true)),
@@ -461,8 +461,8 @@ mod tests {
             Response::Described(QuorumInfo { epoch: 3, ..QuorumInfo::default() }),
         ];
         for answer in answers {
-            let heard = Response::decode(&answer.encode()).expect("it was just sent");
-            assert_eq!(format!("{heard:?}"), format!("{answer:?}"));
+            let decoded = Response::decode(&answer.encode()).expect("it was just sent");
+            assert_eq!(format!("{decoded:?}"), format!("{answer:?}"));
         }
     }
 

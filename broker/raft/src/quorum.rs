@@ -111,8 +111,9 @@ impl QuorumInfo {
     /// Returns the number of voters that have recently responded to this node, including itself.
     /// Meaningful only on the leader.
     pub fn responsive_voters(&self) -> usize {
-        let answers = |voter: &&ReplicaInfo| Some(voter.id) == self.leader || voter.is_responsive();
-        self.voters.iter().filter(answers).count()
+        let is_responsive =
+            |voter: &&ReplicaInfo| Some(voter.id) == self.leader || voter.is_responsive();
+        self.voters.iter().filter(is_responsive).count()
     }
 
     /// Returns the current state. `before` is the previous one.
@@ -159,8 +160,8 @@ fn replica(
     let leader_end = end(metrics.last_log_index);
     let log_end_offset =
         if id == metrics.id { leader_end } else { matched().map_or(Offset(-1), end) };
-    let heard = || metrics.heartbeat.as_ref()?.get(&id).copied().flatten();
-    let last_heard = heard().map(SerdeInstant::into_inner);
+    let heartbeat = || metrics.heartbeat.as_ref()?.get(&id).copied().flatten();
+    let last_heard = heartbeat().map(SerdeInstant::into_inner);
     let last_caught_up = if log_end_offset == leader_end {
         last_heard
     } else {

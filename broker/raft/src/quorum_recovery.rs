@@ -1,5 +1,5 @@
-//! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is lost for
-//! good.
+//! Quorum recovery: makes a stopped voter the only one, after a majority of the voters is
+//! permanently lost.
 //!
 //! Raft needs a majority to change its voters, so the change is written directly to the journal, as
 //! an entry of a new term. This gives up Raft's guarantee: entries that only the lost voters had

@@ -35,7 +35,7 @@ struct State {
 }
 
 impl SimulatedNetwork {
-    fn carries(&self, from: i32, to: i32) -> bool {
+    fn is_connected(&self, from: i32, to: i32) -> bool {
         let state = self.0.lock();
         !state.cut_off.contains(&from) && !state.cut_off.contains(&to)
     }
@@ -43,8 +43,8 @@ impl SimulatedNetwork {
     async fn transmit(&self, from: i32, to: i32) {
         let millis = self.0.lock().random.random_range(0..5);
         sleep(Duration::from_millis(millis)).await;
-        if !self.carries(from, to) {
-            // A cut wire causes no error.
+        if !self.is_connected(from, to) {
+            // A network partition causes no error.
             pending::<()>().await;
         }
     }
@@ -74,8 +74,8 @@ impl Transport for SimulatedTransport {
     }
 
     fn is_refused(&self, to: &Arc<[Endpoint]>) -> BoxFuture<'static, bool> {
-        let is_there = self.1.0.lock().hosts.contains_key(&i32::from(to[0].port));
-        std::future::ready(!is_there).boxed()
+        let is_running = self.1.0.lock().hosts.contains_key(&i32::from(to[0].port));
+        std::future::ready(!is_running).boxed()
     }
 }
 
@@ -175,7 +175,7 @@ impl Quorum {
     }
 
     /// Waits until all members see this many voters and observers.
-    async fn has(&self, voters: usize, observers: usize) {
+    async fn wait_for_members(&self, voters: usize, observers: usize) {
         let counts = |host: &Arc<RaftHost>| {
             let quorum = host.quorum();
             (quorum.voters.len(), quorum.observers.len()) == (voters, observers)
@@ -221,7 +221,7 @@ impl Quorum {
     }
 
     /// Waits until all live members have the same image, and returns its number of topics.
-    async fn agree(&self) -> usize {
+    async fn wait_for_same_image(&self) -> usize {
         loop {
             let images: Vec<_> = self.hosts().iter().map(|host| host.image()).collect();
             if images.windows(2).all(|pair| *pair[0] == *pair[1]) {
@@ -261,7 +261,7 @@ async fn three_controllers_agree_and_continue_without_one() {
         assert_ne!(quorum.leader().await, leader);
         quorum.open(leader).await;
         quorum.create(names(20..30)).await;
-        assert_eq!(quorum.agree().await, 30, "seed {seed}");
+        assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");
     }
 }
 
@@ -323,7 +323,7 @@ async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
             let why = refusal_of_empty(&mut quorum, victim).await;
             assert!(why.contains("has nothing, but node"), "seed {seed}: {why}");
             quorum.create(names(20..30)).await;
-            assert_eq!(quorum.agree().await, 30, "seed {seed}");
+            assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");
         }
     }
 }
@@ -353,7 +353,7 @@ async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
         assert!(why.contains("this disk is out of date"), "seed {seed}: {why}");
         quorum.network.0.lock().hosts.remove(&victim);
         quorum.create(names(20..30)).await;
-        assert_eq!(quorum.agree().await, 30, "seed {seed}");
+        assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");
     }
 }
 
@@ -378,7 +378,7 @@ async fn an_isolated_leader_acknowledges_nothing_and_follows_once_it_is_back() {
         quorum.network.0.lock().cut_off.clear();
         quorum.network.0.lock().hosts.insert(leader, Arc::clone(&deposed));
         sleep(Duration::from_secs(10)).await;
-        assert_eq!(quorum.agree().await, 40, "seed {seed}");
+        assert_eq!(quorum.wait_for_same_image().await, 40, "seed {seed}");
         assert!(deposed.image().topic("late").is_none());
     }
 }
@@ -393,25 +393,26 @@ async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
         register(&first).await;
         quorum.create(names(0..10)).await;
         quorum.join(2, QuorumRole::Voter).await;
-        quorum.has(1, 1).await;
+        quorum.wait_for_members(1, 1).await;
         quorum.join(4, QuorumRole::Observer).await;
-        quorum.has(1, 2).await;
+        quorum.wait_for_members(1, 2).await;
         quorum.join(3, QuorumRole::Voter).await;
-        quorum.has(3, 1).await;
+        quorum.wait_for_members(3, 1).await;
         quorum.create(names(10..20)).await;
         quorum.kill(1).await;
         quorum.create(names(20..30)).await;
-        assert_eq!(quorum.agree().await, 30, "seed {seed}");
+        assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");
         let other = quorum.leader().await;
         quorum.open_with(1, &[], endpoints(1)).await;
         quorum.create(names(30..40)).await;
-        assert_eq!(quorum.agree().await, 40, "seed {seed}: led by {other}");
+        assert_eq!(quorum.wait_for_same_image().await, 40, "seed {seed}: led by {other}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_interrupted_change_of_voters_is_completed() {
-    // A request that is dropped at once is still waiting for its turn, and has not begun a change.
+    // A request that is dropped at once is still waiting for its permit, and has not begun a
+    // change.
     for millis in 1..=10 {
         let quorum = Quorum::begin(millis).await;
         let leader = quorum.leader().await;
@@ -419,7 +420,7 @@ async fn an_interrupted_change_of_voters_is_completed() {
         let host = quorum.network.0.lock().hosts[&leader].clone();
         let leave = host.remove_voter(NodeId(gone), directory(gone as u128));
         let _ = timeout(Duration::from_millis(millis), leave).await;
-        let settled = timeout(Duration::from_secs(60), quorum.has(2, 1)).await;
+        let settled = timeout(Duration::from_secs(60), quorum.wait_for_members(2, 1)).await;
         assert!(settled.is_ok(), "after {millis} ms: {:?}", host.quorum());
     }
 }

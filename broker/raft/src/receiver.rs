@@ -55,7 +55,7 @@ pub(crate) trait LocalMember: Send + Sync {
     fn introduced(&self) -> Vec<NodeInfo>;
     /// Returns whether the active controller has sent this node entries or a heartbeat within this
     /// time.
-    fn hears_leader(&self, within: Duration) -> bool;
+    fn has_leader_contact(&self, within: Duration) -> bool;
     /// Returns the times at which other nodes last reached this one.
     fn contact(&self) -> &Contact;
 }
@@ -84,7 +84,7 @@ struct Receiver {
     members: Arc<Members>,
     clock: Clock,
     clocks: Clocks,
-    heard: LastLeaderContact,
+    last_leader_contact: LastLeaderContact,
     contact: Contact,
     confirmations: Confirmations,
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
@@ -106,34 +106,38 @@ struct IncomingSnapshot {
 
 /// Creates the receiver, which answers other members.
 pub(crate) fn new(
-    parts: &Components,
+    components: &Components,
     options: &RaftOptions,
     deps: &Deps,
     inbox: &ControllerInbox,
-    (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &LastLeaderContact, &Clocks),
+    (quorum, last_leader_contact, clocks): (
+        &watch::Receiver<QuorumInfo>,
+        &LastLeaderContact,
+        &Clocks,
+    ),
     is_participating: watch::Receiver<bool>,
 ) -> Arc<dyn LocalMember> {
     Arc::new(Receiver {
         node_id: options.node_id,
         me: options.directory_id,
-        raft: parts.raft.clone(),
+        raft: components.raft.clone(),
         inbox: inbox.clone(),
-        images: parts.state_machine.images(),
+        images: components.state_machine.images(),
         quorum: quorum.clone(),
         clock: deps.platform.clock,
         clocks: clocks.clone(),
-        heard: Arc::clone(heard),
-        contact: parts.contact.clone(),
+        last_leader_contact: Arc::clone(last_leader_contact),
+        contact: components.contact.clone(),
         incoming: Mutex::default(),
         endpoints: options.endpoints.clone(),
         features: deps.controller.features.clone(),
-        mailboxes: parts.mailboxes.clone(),
-        confirmations: parts.confirmations.clone(),
+        mailboxes: components.mailboxes.clone(),
+        confirmations: components.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
         adopted: options.adopted.clone(),
         introduced: Mutex::default(),
         is_participating,
-        members: Arc::clone(&parts.members),
+        members: Arc::clone(&components.members),
     })
 }
 
@@ -213,9 +217,9 @@ impl LocalMember for Receiver {
         self.adopted.as_deref()
     }
 
-    fn hears_leader(&self, within: Duration) -> bool {
+    fn has_leader_contact(&self, within: Duration) -> bool {
         let now = self.clock.instant();
-        self.heard.lock().is_some_and(|at| now.since(at) < within)
+        self.last_leader_contact.lock().is_some_and(|at| now.since(at) < within)
     }
 
     fn contact(&self) -> &Contact {
@@ -245,7 +249,7 @@ impl Receiver {
                 Response::Voted(raft.pre_vote(request).await.map_err(error_text)?)
             }
             Message::Append(request) => {
-                *self.heard.lock() = Some(self.clock.instant());
+                *self.last_leader_contact.lock() = Some(self.clock.instant());
                 let arrived = tokio::time::Instant::now();
                 let response = raft.append_entries(request).await.map_err(error_text)?;
                 if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
@@ -253,7 +257,7 @@ impl Receiver {
                 }
                 Response::Appended(response)
             }
-            Message::SnapshotChunk(chunk) => self.take(chunk).await?,
+            Message::SnapshotChunk(chunk) => self.receive_chunk(chunk).await?,
             Message::Submit(Submit { request, wait_ms }) => {
                 let reply = self.inbox.call(request, Duration::from_millis(wait_ms)).await;
                 Response::Submitted(Submitted { reply, applied: self.inbox.applied() })
@@ -297,7 +301,7 @@ impl Receiver {
     }
 
     /// Assembles the chunks of a snapshot, and installs it after the last one.
-    async fn take(&self, chunk: SnapshotChunk) -> Result<Response, String> {
+    async fn receive_chunk(&self, chunk: SnapshotChunk) -> Result<Response, String> {
         let SnapshotChunk { vote, meta, at, bytes, is_last } = chunk;
         let whole = {
             let mut incoming = self.incoming.lock();

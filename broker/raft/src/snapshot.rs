@@ -71,12 +71,12 @@ impl AppliedState {
         self.membership.put(&mut checked);
         let level = self.image.features().metadata_version();
         framing::encode(&self.image.to_records(), level, &mut checked);
-        seal(MAGIC, &checked)
+        with_checksum(MAGIC, &checked)
     }
 
     /// Decodes a snapshot.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let mut input = unseal(bytes, MAGIC, VERSION, "the metadata snapshot")?;
+        let mut input = verify_checksum(bytes, MAGIC, VERSION, "the metadata snapshot")?;
         let last_applied = Field::take(&mut input)?;
         let membership = Field::take(&mut input)?;
         let records: Vec<Record> = framing::decode(input.bytes(input.left())?)?;
@@ -85,7 +85,7 @@ impl AppliedState {
 }
 
 /// Returns the content of a file, preceded by its magic number and its checksum.
-pub(crate) fn seal(magic: u32, checked: &[u8]) -> Vec<u8> {
+pub(crate) fn with_checksum(magic: u32, checked: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(checked.len() + 8);
     magic.put(&mut bytes);
     crc32fast::hash(checked).put(&mut bytes);
@@ -93,9 +93,9 @@ pub(crate) fn seal(magic: u32, checked: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Checks the magic number, the checksum and the version of a [sealed](seal) file, and returns the
-/// rest.
-pub(crate) fn unseal<'a>(
+/// Checks the magic number, the checksum and the version of a file from [`with_checksum`], and
+/// returns the rest.
+pub(crate) fn verify_checksum<'a>(
     bytes: &'a [u8],
     magic: u32,
     known: u8,

@@ -163,9 +163,9 @@ pub(crate) fn peer_addresses(
         voters.filter_map(|id| Some(addresses.learn(id, membership.get_node(&id)?)))
     });
     let mut known: Vec<_> = voters.chain(options.controllers.iter().cloned()).collect();
-    let place = |at: &Endpoint| (Arc::clone(&at.host), at.port);
-    let mut seen: BTreeSet<_> = options.endpoints.iter().map(place).collect();
-    known.retain(|at| at.first().is_some_and(|at| seen.insert(place(at))));
+    let host_and_port = |at: &Endpoint| (Arc::clone(&at.host), at.port);
+    let mut seen: BTreeSet<_> = options.endpoints.iter().map(host_and_port).collect();
+    known.retain(|at| at.first().is_some_and(|at| seen.insert(host_and_port(at))));
     known
 }
 

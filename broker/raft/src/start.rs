@@ -180,7 +180,7 @@ pub(crate) async fn open(
             return Err(StartError::Failed(why.to_string()));
         }
     };
-    let parts = Components {
+    let components = Components {
         members: Arc::new(Members::new(raft.clone(), addresses.clone(), deps.platform.clock)),
         raft,
         state_machine,
@@ -195,7 +195,7 @@ pub(crate) async fn open(
         adopted: options.adopted.clone(),
         headroom: JournalOptions::default().headroom_bytes,
     };
-    Ok(ControllerLoop::new(parts, options, deps))
+    Ok(ControllerLoop::new(components, options, deps))
 }
 
 /// The heartbeat interval of a leader, and the range of the election timeout. Both exceed an

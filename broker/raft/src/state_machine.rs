@@ -27,7 +27,7 @@ pub(crate) struct StateMachine {
     writer: Writer,
     workers: Workers,
     /// The controller's options, which list the features that this release supports.
-    known: Arc<controller::Options>,
+    controller_options: Arc<controller::Options>,
     images: Arc<watch::Sender<Arc<Image>>>,
     /// The value of `images`, for readers that must take no lock.
     latest: Arc<ArcSwap<Image>>,
@@ -53,7 +53,7 @@ impl StateMachine {
             snapshots,
             writer,
             workers: deps.platform.workers.clone(),
-            known: Arc::clone(&deps.controller),
+            controller_options: Arc::clone(&deps.controller),
             images: Arc::new(watch::Sender::new(Arc::clone(&image))),
             latest: Arc::new(ArcSwap::new(image)),
             next: Arc::new(AtomicU64::new(next)),
@@ -150,7 +150,7 @@ impl RaftStateMachine<Types> for StateMachine {
             }
             // A node that does not support the cluster's features must stop.
             let features = applied.image.features();
-            features.check_known(&self.known.features).map_err(io::Error::other)?;
+            features.check_known(&self.controller_options.features).map_err(io::Error::other)?;
             self.publish(&applied);
             *current = applied;
         }
@@ -175,10 +175,14 @@ impl RaftStateMachine<Types> for StateMachine {
         // An empty write completes when all earlier ones are durable.
         self.writer.write_durably(Vec::new()).await?;
         let snapshots = self.snapshots.clone();
-        let known = Arc::clone(&self.known);
+        let controller_options = Arc::clone(&self.controller_options);
         let install = move || {
             let state = AppliedState::decode(&snapshot.read()?).map_err(io::Error::other)?;
-            state.image.features().check_known(&known.features).map_err(io::Error::other)?;
+            state
+                .image
+                .features()
+                .check_known(&controller_options.features)
+                .map_err(io::Error::other)?;
             snapshots.save(&state).map(|()| state)
         };
         let installed: io::Result<AppliedState> = self.workers.run(install).await?;

@@ -217,7 +217,7 @@ async fn requests_are_answered_in_time_while_the_disk_hangs() {
     let begun = tokio::time::Instant::now();
     let creation = host.submit_within(create("logs"), Duration::from_secs(5));
     assert_eq!(creation.await, Err(SubmitError::TimedOut));
-    let alive = Heartbeat {
+    let heartbeat = Heartbeat {
         id: ME,
         epoch,
         caught_up: true,
@@ -226,8 +226,8 @@ async fn requests_are_answered_in_time_while_the_disk_hangs() {
         want_shut_down: false,
         read_only: false,
     };
-    let heard = host.submit(alive).await.expect("a reply").expect("it is registered");
-    assert!(!heard.fenced);
+    let response = host.submit(heartbeat).await.expect("a reply").expect("it is registered");
+    assert!(!response.fenced);
     assert_eq!(begun.elapsed().as_secs(), 5, "a heartbeat does not wait for the disk");
     host.shutdown().await;
     assert!(begun.elapsed() < Duration::from_secs(60), "a stop does not wait for long either");
@@ -249,7 +249,7 @@ async fn a_start_waits_a_minute_for_the_disk_to_store_a_vote() {
 async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     let disk = MemDisk::new();
     make_log_dir(&disk);
-    let life = async {
+    let scenario = async {
         let (host, controller) = start::open(disk.any(), &options(), deps()).await.expect("opens");
         let raft = controller.components.raft.clone();
         let requests = async {
@@ -266,13 +266,13 @@ async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
             let change = raft.change_membership(voters, true);
             let change = tokio::time::timeout(Duration::from_secs(1), change).await;
             assert!(change.is_err(), "the other one cannot be reached");
-            let from_the_past = host.submit(create("logs")).await;
-            assert!(from_the_past.is_err(), "{from_the_past:?}");
+            let stale_reply = host.submit(create("logs")).await;
+            assert!(stale_reply.is_err(), "{stale_reply:?}");
             host.shutdown().await;
         };
         futures::future::join(controller.run(), requests).await;
     };
-    runtime::seeded(1, life).await;
+    runtime::seeded(1, scenario).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -281,9 +281,9 @@ async fn a_log_with_an_unsupported_feature_level_is_rejected() {
     let mut newer = controller::Options { local: Some(ME), ..controller::Options::default() };
     newer.features[0].levels = 30..=34;
     make_log_dir(&disk);
-    let deps_then = Deps { controller: Arc::new(newer), ..deps() };
+    let newer_deps = Deps { controller: Arc::new(newer), ..deps() };
     let small = RaftOptions { snapshot_bytes: 1, ..options() };
-    let host = RaftHost::start(disk.any(), small, deps_then).await.expect("a newer release");
+    let host = RaftHost::start(disk.any(), small, newer_deps).await.expect("a newer release");
     register(&host).await;
     host.shutdown().await;
     let refused = RaftHost::start(disk.any(), options(), deps()).await.expect_err("too old");
@@ -360,9 +360,9 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
         for name in &acknowledged {
             assert!(host.image().topic(name).is_some(), "{name} is missing after a cut at {cut}");
         }
-        let there = host.image().topics().len();
+        let topic_count = host.image().topics().len();
         assert!(
-            there <= acknowledged.len() + 1,
+            topic_count <= acknowledged.len() + 1,
             "only the request in flight may exist without an acknowledgement"
         );
 
@@ -408,10 +408,10 @@ async fn files_after_a_run() -> Vec<(String, Vec<u8>)> {
 
 #[test]
 fn the_same_seed_writes_the_same_files_to_the_byte() {
-    let life = || {
+    let scenario = || {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_time().start_paused(true).build().expect("a runtime");
         runtime.block_on(files_after_a_run())
     };
-    assert_eq!(life(), life());
+    assert_eq!(scenario(), scenario());
 }

@@ -56,7 +56,7 @@ impl RaftHost {
     /// A node that has just stopped may still count as alive, so the request is retried for a few
     /// seconds.
     #[boxed]
-    pub async fn forget(&self, node: NodeId) -> Result<(), ApiError> {
+    pub async fn remove_node(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * LIVENESS_TIMEOUT;
         loop {
             let outcome = self.call_leader(Message::Leave(Leaving::Node(node))).await;

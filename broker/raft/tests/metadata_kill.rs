@@ -25,7 +25,7 @@ const ME: NodeId = NodeId(1);
 #[test]
 fn nothing_acknowledged_is_missing_after_twenty_kills() {
     if let Ok(dir) = std::env::var(VICTIM_DIR) {
-        return live(PathBuf::from(dir));
+        return run_victim(PathBuf::from(dir));
     }
     let dir = tempfile::tempdir().expect("a directory");
     let mut acknowledged = BTreeSet::new();
@@ -36,7 +36,7 @@ fn nothing_acknowledged_is_missing_after_twenty_kills() {
         assert!(missing.is_empty(), "round {round}: {missing:?} are missing");
         acknowledged.extend(victim.acknowledged(1 + round * 7 % 40));
         victim.kill();
-        acknowledged.extend(victim.last_words());
+        acknowledged.extend(victim.remaining_output());
     }
     assert!(acknowledged.len() > 200, "{} topics were acknowledged", acknowledged.len());
 }
@@ -83,7 +83,7 @@ impl Victim {
 
     /// Returns the acknowledged topics in the output that was still unread when the victim was
     /// killed. An incomplete line does not count.
-    fn last_words(mut self) -> Vec<String> {
+    fn remaining_output(mut self) -> Vec<String> {
         std::iter::from_fn(|| self.line()).filter_map(|line| acknowledged(&line)).collect()
     }
 
@@ -100,7 +100,7 @@ fn acknowledged(line: &str) -> Option<String> {
 }
 
 /// Runs the victim.
-fn live(dir: PathBuf) {
+fn run_victim(dir: PathBuf) {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
     runtime.block_on(async {
@@ -116,20 +116,20 @@ fn live(dir: PathBuf) {
         };
         let host = RaftHost::start(AnyDisk::OS, options, deps).await.expect("the log opens");
         for topic in host.image().topics().iter() {
-            say(&format!("found {}", topic.name));
+            print_line(&format!("found {}", topic.name));
         }
         register(&host).await;
-        say("serving");
+        print_line("serving");
         loop {
             let topics = futures::future::join_all((0..3).map(|_| create(&host))).await;
             for name in topics.iter() {
-                say(&format!("acknowledged {name}"));
+                print_line(&format!("acknowledged {name}"));
             }
         }
     });
 }
 
-fn say(line: &str) {
+fn print_line(line: &str) {
     let mut output = std::io::stdout().lock();
     writeln!(output, "{line}").and_then(|()| output.flush()).expect("stdout is open");
 }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use super::machine::Coordinator;
-use super::moves::{TopicMove, place};
+use super::moves::{TopicMove, offsets_name};
 use super::records::{CommittedOffset, Record};
 use crate::metadata::{Image, Trash};
 
@@ -101,7 +101,7 @@ pub(crate) fn restored(
         let Record::Offset { topic, partition, value: Some(commit), .. } = record else {
             return true;
         };
-        let locate = |id| place(image, id).zip(end_of((id, *partition)));
+        let locate = |id| offsets_name(image, id).zip(end_of((id, *partition)));
         let Some((name, end)) = owners.of(topic, commit).and_then(locate) else { return false };
         *topic = name;
         *commit = as_new_commit(commit, end);

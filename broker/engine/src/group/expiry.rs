@@ -106,7 +106,7 @@ impl Coordinator {
         self.empty_since = empty_since.map(|(id, _)| (id.clone(), since(id))).collect();
     }
 
-    /// Returns the records that expire, move or date the offsets of a group, followed by the
+    /// Returns the records that expire, move or timestamp the offsets of a group, followed by the
     /// group's own tombstones if no offset remains. If `date` is `None`, no offset expires.
     fn cleanup_records(
         &self,
@@ -137,11 +137,11 @@ impl Coordinator {
                 }
                 // The name under which the offset is kept, or `None` if it is deleted. An offset
                 // that has to move does not expire in the same scan.
-                let mut place = self.moves.place_of(topic, commit);
-                if is_expired && place == Some(topic) {
-                    place = None;
+                let mut destination = self.moves.destination_of(topic, commit);
+                if is_expired && destination == Some(topic) {
+                    destination = None;
                 }
-                if place.is_some() {
+                if destination.is_some() {
                     is_empty = false;
                 }
                 let dated = |topic: &TopicName, committed| Record::Offset {
@@ -150,7 +150,7 @@ impl Coordinator {
                     partition: *partition,
                     value: Some(CommittedOffset { committed, ..commit.as_ref().clone() }),
                 };
-                if place == Some(topic) {
+                if destination == Some(topic) {
                     // A new record would supersede the offset that a transaction has staged.
                     if commit.committed == CommittedOffset::UNDATED && !is_staged {
                         due.push(dated(topic, now.wall));
@@ -158,13 +158,13 @@ impl Coordinator {
                     continue;
                 }
                 // After an undeletion, a consumer may have committed under the new name already.
-                if let Some(place) = place
-                    && (!is_in_trash || group.offset(place, *partition).is_none())
+                if let Some(destination) = destination
+                    && (!is_in_trash || group.offset(destination, *partition).is_none())
                 {
                     // The new time tells the offset apart from those of earlier topics with this
                     // name.
                     let committed = if is_in_trash { now.wall } else { commit.committed };
-                    due.push(dated(place, committed));
+                    due.push(dated(destination, committed));
                 }
                 // The tombstone follows the copy, so a scan that ends between them loses nothing.
                 due.push(offset_tombstone(id, topic, *partition));
@@ -230,7 +230,7 @@ fn unneeded_since(
         return Some(empty_since.map_or(commit.committed, |since| commit.committed.max(since)));
     }
     match &group.metadata {
-        // A group with members is always live; see `Coordinator::wake`.
+        // A group with members is always live; see `Coordinator::load_groups`.
         Some(metadata) if !metadata.members.is_empty() => None,
         Some(metadata) if metadata.protocol_type.is_some() => {
             Some(commit.committed.max(metadata.since))

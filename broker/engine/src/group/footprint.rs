@@ -108,8 +108,8 @@ impl Coordinator {
         let stored = self.stored.group(id);
         let consumers =
             stored.and_then(|group| group.consumer.as_deref()).map(|group| &group.members);
-        let sharers = stored.and_then(StoredGroup::share).map(|group| &group.members);
-        let streamers = stored.and_then(StoredGroup::streams).map(|group| &group.members);
+        let share_members = stored.and_then(StoredGroup::share).map(|group| &group.members);
+        let streams_members = stored.and_then(StoredGroup::streams).map(|group| &group.members);
         let bytes = match request {
             Request::JoinGroup(join) => self.growth_by_join(join),
             Request::SyncGroup(sync) => growth_by_sync(stored, sync),
@@ -123,7 +123,7 @@ impl Coordinator {
                 growth_by_consumer(stored, heartbeat)
             }
             Request::ShareHeartbeat(heartbeat)
-                if joins_or_stays(heartbeat.epoch, &heartbeat.caller.member, sharers) =>
+                if joins_or_stays(heartbeat.epoch, &heartbeat.caller.member, share_members) =>
             {
                 growth_by_share(stored, heartbeat)
             }
@@ -131,7 +131,7 @@ impl Coordinator {
                 if joins_or_stays(
                     heartbeat.request.member_epoch,
                     &heartbeat.caller.member,
-                    streamers,
+                    streams_members,
                 ) =>
             {
                 growth_by_streams(stored, heartbeat) + self.growth_by_task_offsets(heartbeat)

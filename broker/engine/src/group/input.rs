@@ -208,8 +208,8 @@ impl Reply {
             Self::OffsetFetch(mut reply) => {
                 reply.error = offset_fetch_error(error);
                 let partitions = reply.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-                for kept in partitions {
-                    *kept = FetchedPartition::none(kept.partition);
+                for fetched in partitions {
+                    *fetched = FetchedPartition::none(fetched.partition);
                 }
                 Self::OffsetFetch(reply)
             }
@@ -266,7 +266,7 @@ mod tests {
         let reply = refused(fetch, ErrorCode::CoordinatorLoadInProgress);
         assert_eq!(reply.error, ErrorCode::CoordinatorLoadInProgress);
         let offsets = reply.topics.iter().flat_map(|topic| &topic.partitions);
-        let offsets: Vec<_> = offsets.map(|kept| (kept.partition, kept.offset)).collect();
+        let offsets: Vec<_> = offsets.map(|fetched| (fetched.partition, fetched.offset)).collect();
         assert_eq!(offsets, [(PartitionIndex(0), Offset(-1)), (PartitionIndex(1), Offset(-1))]);
 
         let position = |partition| CommitPartition {
@@ -294,9 +294,9 @@ mod tests {
     /// The offset must not be returned, because the records that contain it were not stored.
     #[test]
     fn an_offset_that_was_not_stored_is_not_returned_and_all_consumers_retry() {
-        let kept =
+        let fetched =
             FetchedPartition { offset: Offset(5), ..FetchedPartition::none(PartitionIndex(0)) };
-        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
+        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![fetched] };
         let reply =
             OffsetFetchReply { group: "g".into(), error: ErrorCode::None, topics: vec![topic] };
         let reply = Reply::OffsetFetch(reply).refused(ErrorCode::CoordinatorNotAvailable);

@@ -16,7 +16,7 @@ impl ClassicGroup {
     pub(super) fn join(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
         if !self.has_capacity_for(&request.member_id, context.config.size_max) {
             self.reject_join(context, ticket, &request.member_id);
-        } else if !self.can_follow(&request) {
+        } else if !self.supports_protocols(&request) {
             refuse_join(context, ticket, ErrorCode::InconsistentGroupProtocol, request.member_id);
         } else if request.member_id.is_empty() {
             self.join_without_id(context, ticket, request);
@@ -55,7 +55,7 @@ impl ClassicGroup {
 
     /// Returns whether the client has the group's protocol type, and a protocol that all members
     /// support.
-    fn can_follow(&self, request: &JoinGroup) -> bool {
+    fn supports_protocols(&self, request: &JoinGroup) -> bool {
         if self.members.is_empty() {
             return !request.protocol_type.is_empty() && !request.protocols.is_empty();
         }

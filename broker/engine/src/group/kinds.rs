@@ -151,12 +151,12 @@ impl Coordinator {
     }
 
     /// Gives the members of share groups and streams groups a full session timeout after a replay.
-    pub(super) fn expect_rosters(&mut self, now: Now) {
+    pub(super) fn start_roster_timers(&mut self, now: Now) {
         for (id, group) in self.stored.groups() {
             let timeout = self.config.roster_session_timeouts[usize::from(group.share().is_none())];
-            let sharing = group.share().into_iter().flat_map(|roster| roster.members.keys());
-            for member in
-                sharing.chain(group.streams().into_iter().flat_map(|stream| stream.members.keys()))
+            let share_members = group.share().into_iter().flat_map(|roster| roster.members.keys());
+            for member in share_members
+                .chain(group.streams().into_iter().flat_map(|roster| roster.members.keys()))
             {
                 self.timers
                     .set(Timer::Session(id.clone(), member.clone()), now.instant.after(timeout));
@@ -193,7 +193,7 @@ impl Coordinator {
         if group.share().is_some_and(|share| share.members.len() == 1) {
             self.shares.remove(id);
         }
-        self.unsettle_share(id);
+        self.invalidate_share_targets(id);
         self.forget_streams_member(id, member);
         self.generations += 1;
         true
@@ -233,7 +233,7 @@ impl StoredGroup {
         share.chain(
             self.streams
                 .iter()
-                .flat_map(|stream| stream.tombstones())
+                .flat_map(|roster| roster.tombstones())
                 .map(|entry| Record::Streams(id.clone(), entry.into())),
         )
     }

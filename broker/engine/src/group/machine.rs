@@ -36,7 +36,7 @@ pub struct Coordinator {
     /// missing here is empty.
     pub(super) live: BTreeMap<GroupId, ClassicGroup>,
     pub(super) timers: Timers,
-    /// Soft: the deleted and undeleted topics whose offsets are not in their place yet.
+    /// Soft: the deleted and undeleted topics whose offsets have not been moved or deleted yet.
     pub(super) moves: PendingMoves,
     /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed
     /// assignments.
@@ -52,7 +52,7 @@ pub struct Coordinator {
     pub(super) resized: BTreeSet<GroupId>,
     /// Soft: true after the first input, which loads the stored groups that have members into
     /// `live`.
-    awake: bool,
+    is_loaded: bool,
     /// Soft: the number of generations that were started since this machine was created.
     pub(super) generations: u64,
 }
@@ -63,7 +63,7 @@ impl Machine for Coordinator {
     type Output = Output;
 
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
-        self.wake(now, out);
+        self.load_groups(now, out);
         match input {
             Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::TopicsDeleted(topics) => {
@@ -83,14 +83,14 @@ impl Machine for Coordinator {
 
     fn apply(&mut self, record: &Record) {
         // The host measures all groups after a replay.
-        if self.awake {
+        if self.is_loaded {
             self.record_resized(record);
         }
         self.stored.apply(record);
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        if self.awake {
+        if self.is_loaded {
             self.timers.next()
         } else {
             self.stored.groups().next().map(|_| Instant::default())
@@ -120,7 +120,7 @@ impl Coordinator {
                 Reply::ShareHeartbeat(self.share_heartbeat(now, request, out))
             }
             Request::ShareAdmin(request) => {
-                self.unsettle_share(&request.group);
+                self.invalidate_share_targets(&request.group);
                 Reply::ShareAdmin(self.administer_share(request, out))
             }
             Request::StreamsHeartbeat(request) => {
@@ -173,7 +173,7 @@ impl Coordinator {
             streams: BTreeMap::new(),
             shares: BTreeMap::new(),
             resized: BTreeSet::new(),
-            awake: false,
+            is_loaded: false,
             generations: 0,
         }
     }
@@ -212,8 +212,8 @@ impl Coordinator {
     /// After a replay, the caller compares them with the metadata image, and sends
     /// [`Input::TopicsDeleted`] for those that are gone.
     pub fn topics(&self) -> BTreeSet<&TopicName> {
-        let kept = self.stored.groups().flat_map(|(_, group)| group.offsets.keys());
-        kept.chain(self.stored.staged().map(|(_, topic, _)| topic)).collect()
+        let committed = self.stored.groups().flat_map(|(_, group)| group.offsets.keys());
+        committed.chain(self.stored.staged().map(|(_, topic, _)| topic)).collect()
     }
 
     /// Replaces the configuration. Earlier decisions stay valid.
@@ -234,8 +234,8 @@ impl Coordinator {
             let consumer = group.consumer.as_deref().map_or(Ok(()), ConsumerGroup::check);
             consumer.map_err(|why| format!("group {id}: {why}"))?;
         }
-        let sleeps = |id: &GroupId| self.awake && !self.live.contains_key(id);
-        match self.stored.groups().find(|(id, group)| group.has_members() && sleeps(id)) {
+        let is_not_live = |id: &GroupId| self.is_loaded && !self.live.contains_key(id);
+        match self.stored.groups().find(|(id, group)| group.has_members() && is_not_live(id)) {
             Some((id, _)) => Err(format!("group {id} has members but is not live")),
             None => Ok(()),
         }
@@ -243,8 +243,8 @@ impl Coordinator {
 
     /// Loads the stored groups into `live` after a replay: each one is stable, and every member
     /// gets a full session timeout.
-    fn wake(&mut self, now: Now, out: &mut Out<Self>) {
-        if std::mem::replace(&mut self.awake, true) {
+    fn load_groups(&mut self, now: Now, out: &mut Out<Self>) {
+        if std::mem::replace(&mut self.is_loaded, true) {
             return;
         }
         self.timers.set(Timer::Expiry, now.instant.after(self.first_expiry_in()));
@@ -252,8 +252,8 @@ impl Coordinator {
             let metadata = group.metadata.as_ref().expect("a group with members has metadata");
             self.live.insert(id.clone(), ClassicGroup::loaded(id.clone(), metadata));
         }
-        self.expect_consumers(now);
-        self.expect_rosters(now);
+        self.start_consumer_timers(now);
+        self.start_roster_timers(now);
         for id in self.live.keys().cloned().collect::<Vec<_>>() {
             self.with_group(now, &id, out, |group, context| {
                 for member in group.members.ids() {

@@ -1,8 +1,8 @@
 //! Offsets follow their topic into the [trash](Trash), and out of it.
 //!
 //! Offsets are stored by the name of their topic, and a new topic with that name must not inherit
-//! them. While a topic is in the trash, they are therefore stored under a hidden name. An expiry
-//! scan of the groups that have such offsets carries out the moves.
+//! them. While a topic is in the trash, they are therefore stored under a hidden name. A scan of
+//! the groups that have such offsets carries out the moves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,7 +50,12 @@ impl TopicMove {
         let changed = new.trash().changed_since(old.trash()).into_iter();
         changed
             .filter_map(|id| {
-                Some(Self { id, from: place(old, id)?, until: ALWAYS, to: place(new, id) })
+                Some(Self {
+                    id,
+                    from: offsets_name(old, id)?,
+                    until: ALWAYS,
+                    to: offsets_name(new, id),
+                })
             })
             .collect()
     }
@@ -71,7 +76,7 @@ impl TopicMove {
         });
         let mut moves: Vec<_> = deleted
             .chain(restored)
-            .map(|(id, from, until)| Self { id, from, until, to: place(image, id) })
+            .map(|(id, from, until)| Self { id, from, until, to: offsets_name(image, id) })
             .collect();
         moves.sort_by_key(|topic_move| topic_move.until);
         // A commit may follow the deletion by a moment. If no later topic has taken the name, it
@@ -87,12 +92,12 @@ impl TopicMove {
 }
 
 /// Returns the name under which the offsets in a topic belong.
-pub(super) fn place(image: &Image, id: TopicId) -> Option<TopicName> {
+pub(super) fn offsets_name(image: &Image, id: TopicId) -> Option<TopicName> {
     let hidden = || image.trash().get(id).map(|_| Trash::hidden_name(id));
     image.topics().by_id(id).map(|topic| topic.name.clone()).or_else(hidden)
 }
 
-/// The moves that expiry scans have yet to carry out. All offsets first leave their old names, and
+/// The moves that scans have yet to carry out. All offsets first leave their old names, and
 /// only then take new ones, because one topic may take the name of another.
 #[derive(Debug, Default)]
 pub(super) struct PendingMoves {
@@ -132,9 +137,9 @@ impl PendingMoves {
         self.deleted.contains(topic)
     }
 
-    /// Returns the name under which the current expiry scan must store an offset, or `None` if its
+    /// Returns the name under which the current scan must store an offset, or `None` if its
     /// topic is gone.
-    pub(super) fn place_of<'a>(
+    pub(super) fn destination_of<'a>(
         &'a self,
         topic: &'a TopicName,
         commit: &CommittedOffset,
@@ -152,8 +157,8 @@ impl PendingMoves {
         }
     }
 
-    /// Records that an expiry scan has written all of its records. Returns whether no further
-    /// expiry scan is needed.
+    /// Records that a scan has written all of its records. Returns whether no further scan is
+    /// needed.
     pub(super) fn finish_scan(&mut self) -> bool {
         let returning = std::mem::take(&mut self.returning);
         *self = Self {

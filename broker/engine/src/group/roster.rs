@@ -27,7 +27,7 @@ pub type HeldTask = (StrBytes, i32, bool);
 pub trait Value<K>: RecordValue<Key = K> + Clone + Debug + Default + Eq {}
 impl<K, V: RecordValue<Key = K> + Clone + Debug + Default + Eq> Value<K> for V {}
 
-/// The layouts of one kind of group.
+/// The record layouts of one kind of group.
 pub trait Kind: Clone + Debug + Default + Eq {
     /// The group epoch.
     type Group: Value<GroupKey>;
@@ -61,8 +61,8 @@ pub trait Kind: Clone + Debug + Default + Eq {
         Vec::new()
     }
 
-    /// Returns a member as the roster keeps it.
-    fn kept(member: &Self::Member) -> Self::Member {
+    /// Returns a member in the form in which the roster stores it.
+    fn normalized(member: &Self::Member) -> Self::Member {
         member.clone()
     }
 }
@@ -178,7 +178,7 @@ impl<K: Kind> Roster<K> {
                 let new = value.as_ref();
                 self.items = self.items + new.map_or(0, K::items) - old.map_or(0, K::items);
                 self.instances.replace(id, old.and_then(K::instance), new.and_then(K::instance));
-                put(&mut self.members, id, new.map(K::kept).map(Arc::new));
+                put(&mut self.members, id, new.map(K::normalized).map(Arc::new));
             }
             Entry::Target(id, value) => put(&mut self.targets, id, value.clone()),
             Entry::Current(id, value) => {
@@ -253,7 +253,7 @@ impl<'a, K: Kind> Draft<'a, K> {
 
     /// Returns the roster with the changes so far. This copies all members if there are any
     /// changes.
-    pub(super) fn whole(&self) -> Cow<'a, Roster<K>> {
+    pub(super) fn materialize(&self) -> Cow<'a, Roster<K>> {
         let mut roster = self.before.map_or_else(Cow::default, Cow::Borrowed);
         for entry in &self.entries {
             roster.to_mut().apply(entry);
@@ -289,7 +289,7 @@ impl<'a, K: Kind> Draft<'a, K> {
             Entry::Work(value) => self.work = value.clone().map(Cow::Owned),
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
             Entry::Member(id, value) => {
-                self.members.set(id, value.as_ref().map(K::kept).map(Arc::new));
+                self.members.set(id, value.as_ref().map(K::normalized).map(Arc::new));
             }
             Entry::Target(id, value) => self.targets.set(id, value.clone()),
             Entry::Current(id, value) => self.current.set(id, value.clone()),

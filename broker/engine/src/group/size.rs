@@ -32,12 +32,13 @@ pub(super) fn check_items(known: usize, sent: usize, all: usize) -> Result<(), A
 
 /// Returns the number of items in all lists of a topology.
 pub(super) fn topology_items(topology: &Topology) -> usize {
-    let items = |part: &Subtopology| {
-        let internal = part.state_changelog_topics.iter().chain(&part.repartition_source_topics);
-        1 + part.source_topics.len()
-            + part.source_topic_regex.len()
-            + part.repartition_sink_topics.len()
-            + part.copartition_groups.len()
+    let items = |subtopology: &Subtopology| {
+        let internal =
+            subtopology.state_changelog_topics.iter().chain(&subtopology.repartition_source_topics);
+        1 + subtopology.source_topics.len()
+            + subtopology.source_topic_regex.len()
+            + subtopology.repartition_sink_topics.len()
+            + subtopology.copartition_groups.len()
             + internal.map(|topic| 1 + topic.topic_configs.len()).sum::<usize>()
     };
     topology.subtopologies.iter().map(items).sum()

@@ -9,14 +9,14 @@ use super::records::CommittedOffset;
 use crate::machine::Producer;
 
 /// The key of an offset: the group, the topic and the partition.
-pub(super) type Position = (GroupId, TopicName, PartitionIndex);
+pub(super) type OffsetKey = (GroupId, TopicName, PartitionIndex);
 
 /// All staged offsets. Every commit looks up the ones that it overrides, so they are indexed by
 /// group to avoid a scan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Staged {
     /// By group, then by partition. No inner map is empty.
-    groups: BTreeMap<GroupId, BTreeMap<(TopicName, PartitionIndex), Waiting>>,
+    groups: BTreeMap<GroupId, BTreeMap<(TopicName, PartitionIndex), ByProducer>>,
     /// The open transactions, and the partitions for which each has staged an offset.
     open: BTreeMap<ProducerId, Open>,
     /// The number of offsets staged so far.
@@ -24,12 +24,12 @@ pub(super) struct Staged {
 }
 
 /// The staged offsets of one partition, by producer.
-type Waiting = BTreeMap<ProducerId, Value>;
+type ByProducer = BTreeMap<ProducerId, Value>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Open {
     epoch: ProducerEpoch,
-    positions: BTreeSet<Position>,
+    positions: BTreeSet<OffsetKey>,
 }
 
 /// A staged offset.
@@ -43,7 +43,7 @@ pub(super) struct Value {
 
 impl Staged {
     /// Stages an offset.
-    pub(super) fn add(&mut self, producer: Producer, position: Position, offset: CommittedOffset) {
+    pub(super) fn add(&mut self, producer: Producer, position: OffsetKey, offset: CommittedOffset) {
         self.count += 1;
         let value = Value { number: self.count, offset };
         let (group, topic, partition) = position.clone();
@@ -55,7 +55,7 @@ impl Staged {
     }
 
     /// Ends a transaction. Returns the offsets that it has staged.
-    pub(super) fn end(&mut self, producer: ProducerId) -> Vec<(Position, Value)> {
+    pub(super) fn end(&mut self, producer: ProducerId) -> Vec<(OffsetKey, Value)> {
         let positions = self.open.remove(&producer).unwrap_or_default().positions;
         let value = |position| {
             let value = self.take(&position, producer);
@@ -65,7 +65,7 @@ impl Staged {
     }
 
     /// Drops the offsets of a partition that were staged with a sequence number below `number`.
-    pub(super) fn supersede(&mut self, position: &Position, number: u64) {
+    pub(super) fn supersede(&mut self, position: &OffsetKey, number: u64) {
         let waiting = self.waiting(&position.0, &position.1, position.2).into_iter().flatten();
         let earlier = waiting.filter(|(_, value)| value.number < number);
         let earlier: Vec<_> = earlier.map(|(producer, _)| *producer).collect();
@@ -79,7 +79,7 @@ impl Staged {
         }
     }
 
-    fn take(&mut self, (group, topic, partition): &Position, producer: ProducerId) -> Value {
+    fn take(&mut self, (group, topic, partition): &OffsetKey, producer: ProducerId) -> Value {
         const IS_THERE: &str = "every staged position of a transaction has a value";
         let partitions = self.groups.get_mut(group);
         let key = (topic.clone(), *partition);
@@ -101,7 +101,7 @@ impl Staged {
         group: &GroupId,
         topic: &TopicName,
         partition: PartitionIndex,
-    ) -> Option<&Waiting> {
+    ) -> Option<&ByProducer> {
         self.groups.get(group)?.get(&(topic.clone(), partition))
     }
 

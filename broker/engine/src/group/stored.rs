@@ -95,8 +95,8 @@ impl Stored {
             }
             Record::Ended { producer, marker } => {
                 let staged = self.staged.end(producer.id);
-                let counts = marker.outcome == Outcome::Commit;
-                for (position, value) in staged.into_iter().filter(|_| counts) {
+                let is_commit = marker.outcome == Outcome::Commit;
+                for (position, value) in staged.into_iter().filter(|_| is_commit) {
                     self.staged.supersede(&position, value.number);
                     let (group, topic, partition) = position;
                     self.set_offset(&group, &topic, partition, Some(&value.offset));

@@ -21,7 +21,7 @@ impl ClassicGroup {
         }
         match self.state {
             GroupState::Stable => {
-                self.has_synced(context, &request.member_id);
+                self.mark_synced(context, &request.member_id);
                 let reply = self.assignment_reply(&request.member_id);
                 context.reply_when_committed(ticket, Reply::SyncGroup(reply));
             }
@@ -57,7 +57,7 @@ impl ClassicGroup {
             // The client has retried, and waits for the second response.
             refuse_sync(context, before, ErrorCode::RebalanceInProgress);
         }
-        self.has_synced(context, &id);
+        self.mark_synced(context, &id);
         if self.members.is_leader(&id) {
             self.assign(context, request.assignments);
         }
@@ -111,7 +111,7 @@ impl ClassicGroup {
         }
     }
 
-    fn has_synced(&mut self, context: &mut Context<'_>, id: &MemberId) {
+    fn mark_synced(&mut self, context: &mut Context<'_>, id: &MemberId) {
         self.unsynced.remove(id);
         if self.unsynced.is_empty() {
             context.timers.cancel(&Timer::Sync(self.id.clone()));

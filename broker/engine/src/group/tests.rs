@@ -1,5 +1,5 @@
 //! Tests of the whole coordinator with large groups and records, which are hard to script. The
-//! scripts are in the tests crate.
+//! scripts are in `tests/scripts`.
 
 use std::time::Duration;
 

@@ -23,12 +23,13 @@ pub fn have_diverged(
             batch.base_sequence,
         )
     };
-    let is_whole = |batch: &BatchHeader| batch.record_count - 1 == batch.last_offset_delta;
+    let is_uncompacted = |batch: &BatchHeader| batch.record_count - 1 == batch.last_offset_delta;
     // Another codec, or a delete horizon, changes the checksum.
     let has_other_content = one.max_timestamp != other.max_timestamp
         || (one.attributes == other.attributes && one.crc != other.crc);
     Some(
-        origin(&one) != origin(&other) || (is_whole(&one) && is_whole(&other) && has_other_content),
+        origin(&one) != origin(&other)
+            || (is_uncompacted(&one) && is_uncompacted(&other) && has_other_content),
     )
 }
 

@@ -1,7 +1,8 @@
 //! An observation: the logs and the clients of both clusters, as far as a switch depends on them.
 //!
-//! A switch proceeds only if two consecutive observations show the source at rest: nothing writes
-//! to it or reads from it, no transaction is open, and the copy has all of its records on disk.
+//! A switch proceeds only if two consecutive observations show that the source is quiescent:
+//! nothing writes to it or reads from it, no transaction is open, and the copy has all of its
+//! records on disk.
 
 use protocol::ids::{Offset, ProducerId};
 use protocol::link::Progress;
@@ -107,18 +108,23 @@ impl Observation {
     }
 
     fn replicas(&self) -> Option<FailedPrecondition> {
-        let mut unfit = Vec::new();
+        let mut unwritable = Vec::new();
         for (here, _) in &self.partitions {
             let partition = here.partition();
             if !here.has_replicas {
                 let why = "fewer in-sync replicas than min.insync.replicas";
-                unfit.push(format!("{partition} ({why})"));
+                unwritable.push(format!("{partition} ({why})"));
             } else if !here.has_space {
-                unfit.push(format!("{partition} (the leader's disk is full)"));
+                unwritable.push(format!("{partition} (the leader's disk is full)"));
             }
         }
         let remedy = "Run `sapwood doctor` for details.";
-        FailedPrecondition::of(Check::Replicas, "partitions cannot accept records", unfit, remedy)
+        FailedPrecondition::of(
+            Check::Replicas,
+            "partitions cannot accept records",
+            unwritable,
+            remedy,
+        )
     }
 }
 
@@ -129,7 +135,7 @@ mod tests {
     use super::*;
 
     /// Returns two logs that end at offset 9, without clients.
-    fn at_rest() -> Observation {
+    fn quiescent() -> Observation {
         let here = Progress {
             topic: TopicName::new("logs").expect("a valid name"),
             index: PartitionIndex(0),
@@ -157,12 +163,12 @@ mod tests {
             (|here, _| here.has_replicas = false, Check::Replicas, "min.insync.replicas"),
             (|here, _| here.has_space = false, Check::Replicas, "disk is full"),
         ];
-        assert_eq!(at_rest().failed_preconditions(&at_rest()), []);
+        assert_eq!(quiescent().failed_preconditions(&quiescent()), []);
         for (change, check, text) in cases {
-            let mut seen = at_rest();
+            let mut seen = quiescent();
             let (here, source) = &mut seen.partitions[0];
             change(here, source);
-            let failed_preconditions = seen.failed_preconditions(&at_rest());
+            let failed_preconditions = seen.failed_preconditions(&quiescent());
             assert_eq!(failed_preconditions.len(), 1, "{failed_preconditions:?}");
             assert_eq!(failed_preconditions[0].check, check);
             assert!(
@@ -175,10 +181,10 @@ mod tests {
 
     #[test]
     fn a_log_that_has_grown_since_the_earlier_observation_has_a_producer() {
-        let mut earlier = at_rest();
+        let mut earlier = quiescent();
         earlier.partitions[0].1.high_watermark = Offset(8);
         let checks = Vec::from_iter(
-            at_rest().failed_preconditions(&earlier).iter().map(|found| found.check),
+            quiescent().failed_preconditions(&earlier).iter().map(|found| found.check),
         );
         assert_eq!(checks, [Check::Producers]);
     }
@@ -186,9 +192,9 @@ mod tests {
     #[test]
     fn members_and_transactions_without_records_are_reported_together() {
         let members = Some(FailedPrecondition::new(Check::Members, "members", ""));
-        let seen = Observation { members, open_transactions: vec!["t".into()], ..at_rest() };
+        let seen = Observation { members, open_transactions: vec!["t".into()], ..quiescent() };
         let checks =
-            Vec::from_iter(seen.failed_preconditions(&at_rest()).iter().map(|found| found.check));
+            Vec::from_iter(seen.failed_preconditions(&quiescent()).iter().map(|found| found.check));
         assert_eq!(checks, [Check::Members, Check::Transactions]);
     }
 }

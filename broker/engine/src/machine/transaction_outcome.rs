@@ -1,5 +1,5 @@
-//! The outcome of an old transaction, which the metadata knows and an undeleted partition carries
-//! out.
+//! The outcome of a transaction from before an undelete. The metadata records it, and the undeleted
+//! partition writes its marker.
 
 use protocol::control::Outcome;
 use protocol::ids::ProducerEpoch;

@@ -91,11 +91,11 @@ impl PatternFilter {
 impl AclFilter {
     /// Returns whether entries of this pattern may match.
     pub fn matches_pattern(&self, pattern: &ResourcePattern) -> bool {
-        let is_meant = match &self.name {
+        let matches_name = match &self.name {
             Some(name) => self.pattern.matches(name, pattern),
             None => self.pattern.matches_type(pattern.pattern),
         };
-        is_meant && self.resource.is_none_or(|wanted| wanted == pattern.resource)
+        matches_name && self.resource.is_none_or(|wanted| wanted == pattern.resource)
     }
 
     /// Returns whether this entry matches, provided that its pattern does.

@@ -54,7 +54,7 @@ pub fn choose<'a>(
 }
 
 /// Returns the deleted topics that do not fit into a quota beside the live ones, oldest first.
-/// `used` returns the amount of those.
+/// `used` returns the amount that the live ones use.
 ///
 /// The newest one stays while live topics use less than a tenth of the quota: it may have exceeded
 /// the quota before its deletion.
@@ -165,7 +165,7 @@ mod tests {
             .collect()
     }
 
-    /// Before, twenty empty topics erased the oldest deleted topic of another tenant.
+    /// Regression: twenty empty topics erased the oldest deleted topic of another tenant.
     #[test]
     fn a_full_trash_takes_the_widest_topic_of_the_largest_holder() {
         for victim in [("other", 8), ("other", 6_000), ("tenant", 8)] {

@@ -95,7 +95,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let (first, at) = self.find(key).unwrap_or_else(|place| place);
+        let (first, at) = self.find(key).unwrap_or_else(|position| position);
         self.iter_at(first, at)
     }
 
@@ -122,9 +122,9 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
             Bound::Unbounded => (self.chunks.len(), 0),
             Bound::Included(key) => match self.find(key) {
                 Ok((chunk, at)) => (chunk, at + 1),
-                Err(place) => place,
+                Err(position) => position,
             },
-            Bound::Excluded(key) => self.find(key).unwrap_or_else(|place| place),
+            Bound::Excluded(key) => self.find(key).unwrap_or_else(|position| position),
         };
         let before = match at {
             0 => self.chunks.get(chunk.checked_sub(1)?)?.last(),
@@ -428,12 +428,12 @@ mod tests {
         }
         let mut new = old.clone();
         new.insert(5_000, 0);
-        let looked_at = std::cell::Cell::new(0);
+        let compared = std::cell::Cell::new(0);
         let changes = new.changes(&old, |was, is| {
-            looked_at.set(looked_at.get() + 1);
+            compared.set(compared.get() + 1);
             was == is
         });
         assert_eq!(changes, [Change::Changed(&5_000, &5_000, &0)]);
-        assert!(looked_at.get() <= CHUNK_ENTRIES_MAX, "{} values compared", looked_at.get());
+        assert!(compared.get() <= CHUNK_ENTRIES_MAX, "{} values compared", compared.get());
     }
 }

@@ -36,14 +36,14 @@ impl QuotaEntity {
         let mut address = None;
         let mut topic = None;
         for (kind, named) in parts {
-            let place = match kind {
+            let slot = match kind {
                 USER => &mut user,
                 CLIENT_ID => &mut client_id,
                 IP => &mut address,
                 TOPIC => &mut topic,
                 other => return Err(format!("unknown quota entity type {other:?}")),
             };
-            if place.replace(named).is_some() {
+            if slot.replace(named).is_some() {
                 return Err(format!("duplicate entity type {kind:?}"));
             }
         }

@@ -70,7 +70,7 @@ pub(super) fn one_of_each() -> Vec<Record> {
         BrokerEpochsRecord { last: 9 }.into(),
         ProducerIdsRecord { next: ProducerId(1000) }.into(),
         credential(),
-        right(),
+        acl(),
         quota(),
         token(),
         RemoveTopicRecord { id: id(1) }.into(),
@@ -115,7 +115,7 @@ pub(super) fn credential() -> Record {
 }
 
 /// An entry of the access control lists.
-pub(super) fn right() -> Record {
+pub(super) fn acl() -> Record {
     AclRecord {
         pattern: ResourcePattern::prefixed(ResourceType::Topic, "t"),
         entry: AclEntry {

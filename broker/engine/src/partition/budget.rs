@@ -25,7 +25,7 @@ pub struct Capacity {
 
 impl Capacity {
     /// Returns whether the file system is under pressure.
-    pub fn is_short(&self) -> bool {
+    pub fn is_under_pressure(&self) -> bool {
         self.thresholds().iter().any(|(threshold, _)| self.free < *threshold)
     }
 

@@ -298,8 +298,8 @@ impl<W: Waiter> Partition<W> {
     }
 
     /// Like [`Self::divergence`]. An empty log has no epoch to compare, but it lacks records if it
-    /// starts after the leader's. Unless the follower is complete, and so has only heard of a
-    /// deletion first, it must start again where the leader does.
+    /// starts after the leader's. A complete follower has merely learned of a deletion before this
+    /// leader. Any other must restart its log at the leader's log start.
     pub(super) fn follower_divergence(
         &self,
         id: NodeId,

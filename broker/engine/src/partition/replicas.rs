@@ -62,7 +62,7 @@ pub struct Replicas {
     followers: SmallMap<NodeId, Follower>,
     /// The number of times that a follower has reported something new.
     report_count: u64,
-    /// True from a successful [`Self::rest`] until the next [`Self::proposal`].
+    /// True from a successful [`Self::try_quiesce`] until the next [`Self::proposal`].
     is_quiescent: bool,
 }
 

@@ -440,7 +440,8 @@ mod tests {
 
     type Scenario = (&'static str, fn(&mut RetentionInputs), [i64; 6]);
 
-    /// Each fact, with the new log start for age, size, budget, pressure, a request and the leader.
+    /// Each scenario, with the new log start for age, size, budget, pressure, a request and the
+    /// leader.
     #[rustfmt::skip]
     const TABLE: &[Scenario] = &[
         ("none", |_| {}, [60, 60, 60, 60, 60, 0]),
@@ -468,19 +469,19 @@ mod tests {
 
     #[test]
     fn every_reason_meets_every_fact() {
-        for (fact, change, expected) in TABLE {
+        for (scenario, change, expected) in TABLE {
             let mut inputs = permissive_inputs();
             change(&mut inputs);
-            assert_eq!(REASONS.map(|reason| decide(reason, &inputs)), *expected, "{fact}");
+            assert_eq!(REASONS.map(|reason| decide(reason, &inputs)), *expected, "{scenario}");
         }
     }
 
-    type OffloadFact = (&'static str, fn(&mut RetentionInputs), [i64; 2]);
+    type OffloadScenario = (&'static str, fn(&mut RetentionInputs), [i64; 2]);
 
-    /// Each fact, with the local start that local retention asks for, and that of a disk under
+    /// Each scenario, with the local start that local retention asks for, and that of a disk under
     /// pressure.
     #[rustfmt::skip]
-    const OFFLOAD_TABLE: &[OffloadFact] = &[
+    const OFFLOAD_TABLE: &[OffloadScenario] = &[
         ("none", |_| {}, [70, 90]),
         ("no tiering", |inputs| inputs.context.policy.local_retention = None, [0, 0]),
         ("a follower", |inputs| inputs.origin = LogOrigin::Follower(NOT_LEADER), [0, 0]),
@@ -495,12 +496,12 @@ mod tests {
 
     #[test]
     fn every_offload_meets_every_fact() {
-        for (fact, change, expected) in OFFLOAD_TABLE {
+        for (scenario, change, expected) in OFFLOAD_TABLE {
             let mut inputs = permissive_inputs();
             change(&mut inputs);
             let wanted = |reason| wanted_local_start(reason, &inputs, 100, segments).get();
             let reasons = [OffloadReason::Retention, OffloadReason::Before(Offset(90))];
-            assert_eq!(reasons.map(wanted), *expected, "{fact}");
+            assert_eq!(reasons.map(wanted), *expected, "{scenario}");
         }
     }
 
@@ -529,7 +530,7 @@ mod tests {
     #[test]
     fn neither_age_nor_size_deletes_before_the_next_deletion() {
         assert_eq!(next_deletion(&permissive_inputs(), segments), Some(TimestampMs(11)));
-        for (fact, change, _) in TABLE {
+        for (scenario, change, _) in TABLE {
             for retention_bytes in [None, Some(35), Some(95)] {
                 let mut inputs = permissive_inputs();
                 inputs.context.policy.retention_bytes = retention_bytes;
@@ -538,7 +539,7 @@ mod tests {
                     inputs.context.date = Some(TimestampMs(now));
                     let most = decide(DeletionReason::Age, &inputs)
                         .max(decide(DeletionReason::Size, &inputs));
-                    assert!(most <= 0, "{fact}, with {retention_bytes:?} at {now}");
+                    assert!(most <= 0, "{scenario}, with {retention_bytes:?} at {now}");
                 }
             }
         }

@@ -124,15 +124,15 @@ fn a_reader_does_not_wait_if_that_would_not_help() {
 #[test]
 fn a_reader_does_not_wait_if_the_batch_of_a_later_partition_does_not_fit() {
     let partition = led(1);
-    let visit = |pass: &mut FetchPass| {
+    let read = |pass: &mut FetchPass| {
         let fetched =
             pass.fetch_partition(&wanted(0), |fetch| partition.fetch(fetch)).expect("the leader");
         fetched.plan.map_or(0, |plan| plan.bytes_len())
     };
-    let batch = visit(&mut pass(1, 1));
+    let batch = read(&mut pass(1, 1));
     let mut pass = pass(batch + 1, batch + 1);
-    assert_eq!((visit(&mut pass), pass.is_enough()), (batch, false));
-    assert_eq!((visit(&mut pass), pass.is_enough()), (0, true));
+    assert_eq!((read(&mut pass), pass.is_enough()), (batch, false));
+    assert_eq!((read(&mut pass), pass.is_enough()), (0, true));
 }
 
 /// Regression: the high watermark stayed beyond the log end, and the process panicked.
@@ -407,7 +407,7 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let origin = Origin::Client { verified: false };
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));
     let awaited = produced.expect("appended").awaited.expect("it waits for the replicas");
-    let mut late_when = |from, synced| {
+    let mut result_after_timeout = |from, synced| {
         let request = PartitionRequest {
             synced: Offset(synced),
             leader_epoch: LeaderEpoch(2),
@@ -416,9 +416,9 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
         partition.update_follower(NodeId(2), 0, &request, Instant::default()).expect("the leader");
         partition.produce_result(&awaited, Some(ErrorCode::RequestTimedOut), TimestampMs(0))
     };
-    assert_eq!(late_when(0, 0), Some(Err(ErrorCode::RequestTimedOut)));
-    assert_eq!(late_when(1, 0), Some(Err(ErrorCode::RequestTimedOut)));
-    assert_eq!(late_when(1, 1), None, "this broker has not synced it yet");
+    assert_eq!(result_after_timeout(0, 0), Some(Err(ErrorCode::RequestTimedOut)));
+    assert_eq!(result_after_timeout(1, 0), Some(Err(ErrorCode::RequestTimedOut)));
+    assert_eq!(result_after_timeout(1, 1), None, "this broker has not synced it yet");
 }
 
 /// Deletes the records before an offset, as a request does.
@@ -427,7 +427,7 @@ pub(super) fn trim<W: Waiter>(
     before: i64,
 ) -> Result<Deletion, ErrorCode> {
     let policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() };
-    let broker = RetentionContext { policy, ..RetentionContext::default() };
-    partition.delete(DeletionReason::Request(Offset(before)), &broker)?;
+    let context = RetentionContext { policy, ..RetentionContext::default() };
+    partition.delete(DeletionReason::Request(Offset(before)), &context)?;
     partition.deletion(Offset(before))
 }

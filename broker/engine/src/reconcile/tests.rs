@@ -54,7 +54,7 @@ fn image(records: &[Record]) -> Image {
 
 /// Carries out an action, as an executor would.
 fn carry_out(local: &mut Local, action: &Action) {
-    let (held, role) = match action {
+    let (existing, role) = match action {
         Action::UnloadCoordinator { kind, partition } => {
             local.coordinators.remove(&(*kind, *partition));
             return;
@@ -96,9 +96,10 @@ fn carry_out(local: &mut Local, action: &Action) {
             (partition, Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch })
         }
     };
-    let topic = local.topics.get_mut(&held.topic).expect("logs are created before roles");
-    let held = topic.partitions.get_mut(&held.partition).expect("logs are created before roles");
-    (held.role, held.origin) = (role, Origin::Assigned);
+    let topic = local.topics.get_mut(&existing.topic).expect("logs are created before roles");
+    let existing =
+        topic.partitions.get_mut(&existing.partition).expect("logs are created before roles");
+    (existing.role, existing.origin) = (role, Origin::Assigned);
 }
 
 /// Makes a plan, carries it out, and returns it as text.
@@ -132,11 +133,11 @@ fn line(action: &Action) -> String {
     }
 }
 
-fn found(local: &mut Local, topic: &str, index: i32, number: u128) {
+fn add_found_partition(local: &mut Local, topic: &str, index: i32, number: u128) {
     let role = Role::Idle { epoch: LeaderEpoch::NONE };
-    let held = LocalPartition { topic_id: id(number), role, origin: Origin::Found };
+    let existing = LocalPartition { topic_id: id(number), role, origin: Origin::Found };
     let topic = local.topics.entry(name(topic)).or_default();
-    topic.partitions.insert(PartitionIndex(index), held);
+    topic.partitions.insert(PartitionIndex(index), existing);
 }
 
 #[test]
@@ -168,9 +169,9 @@ fn a_partition_follows_each_change_of_its_leader() {
     let both = [ME, OTHER];
     let first = image(&[topic(1, "logs"), partition(1, 0, &both, Some(ME))]);
     reconcile(&mut local, &first);
-    let away = first.apply(&[lead(1, 0, Some(OTHER), 6)]);
-    assert_eq!(reconcile(&mut local, &away), ["follow logs-0 leader 2 epoch 6"]);
-    let leaderless = away.apply(&[lead(1, 0, None, 7)]);
+    let moved = first.apply(&[lead(1, 0, Some(OTHER), 6)]);
+    assert_eq!(reconcile(&mut local, &moved), ["follow logs-0 leader 2 epoch 6"]);
+    let leaderless = moved.apply(&[lead(1, 0, None, 7)]);
     assert_eq!(reconcile(&mut local, &leaderless), ["suspend logs-0 epoch 7"]);
     let back = leaderless.apply(&[lead(1, 0, Some(ME), 8)]);
     assert_eq!(reconcile(&mut local, &back), ["lead logs-0 epoch 8 isr [NodeId(1), NodeId(2)]"]);
@@ -206,9 +207,9 @@ fn the_old_partitions_of_a_recreated_topic_are_deleted_first() {
 #[test]
 fn partitions_found_at_startup_are_used_or_set_aside_but_never_deleted() {
     let mut local = Local::default();
-    found(&mut local, "logs", 0, 1);
-    found(&mut local, "logs", 1, 99);
-    found(&mut local, "unknown", 0, 7);
+    add_found_partition(&mut local, "logs", 0, 1);
+    add_found_partition(&mut local, "logs", 1, 99);
+    add_found_partition(&mut local, "unknown", 0, 7);
     let image = image(&[
         topic(1, "logs"),
         partition(1, 0, &[ME], Some(ME)),
@@ -285,15 +286,15 @@ fn step() -> impl Strategy<Value = (u8, u8, bool)> {
 /// Returns the records of a step, if `image` allows it.
 fn records(image: &Image, nth: usize, (kind, number, flag): (u8, u8, bool)) -> Vec<Record> {
     let topic_name = format!("t{number}");
-    let held = image.topic(&topic_name).map(|topic| topic.id);
+    let existing = image.topic(&topic_name).map(|topic| topic.id);
     let leader = Some(if flag { ME } else { OTHER });
-    match (kind, held) {
+    match (kind, existing) {
         (0, None) => {
             let fresh = nth as u128 + 1_000;
             vec![topic(fresh, &topic_name), partition(fresh, 0, &[ME, OTHER], leader)]
         }
-        (1, Some(held)) => vec![RemoveTopicRecord { id: held }.into()],
-        (2, Some(held)) => vec![lead(held.0.as_u128(), 0, leader, 6 + nth as i32)],
+        (1, Some(existing)) => vec![RemoveTopicRecord { id: existing }.into()],
+        (2, Some(existing)) => vec![lead(existing.0.as_u128(), 0, leader, 6 + nth as i32)],
         (3, Some(_)) => {
             vec![config(ConfigResource::topic(&name(&topic_name)), "k", &nth.to_string())]
         }

@@ -134,8 +134,8 @@ fn run<M: Machine>(machine: &mut M, now: Now, input: M::Input) -> Vec<M::Output>
     outputs.into_iter().map(|(_, output)| output).collect()
 }
 
-/// Returns the machine that a restore makes of the records of a backup. Only the first partitions
-/// have logs.
+/// Returns the machine that a restore builds from the records of a backup. Only the first
+/// partitions have logs.
 fn reloaded<M: PartitionMachine>(config: M::Config, records: &[M::Record]) -> M {
     let backup = CoordinatorBackup {
         topic: topic(M::TOPIC),

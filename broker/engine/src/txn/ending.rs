@@ -58,7 +58,7 @@ impl Coordinator {
             (State::Preparing(decided) | State::Complete(decided), None) if decided == *outcome => {
                 ended(*producer)
             }
-            // The sender has the bumped epoch, so it means its next transaction.
+            // The sender has the bumped epoch, so the request is for its next transaction.
             (State::Preparing(_), Some(_)) => Response::Parked,
             // No partition was added to the transaction, but some of its records may be in flight.
             // The new epoch fences them, and no marker is needed.

@@ -173,10 +173,10 @@ mod tests {
             let record = of(value);
             let Encoded { key, value } = record.encode();
             assert_eq!(&key[..], b"\x00\x00\x00\x06copier");
-            let complete = value
+            let hex = value
                 .as_ref()
                 .map(|value| value.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
-            assert_eq!(complete.as_deref(), Some(bytes));
+            assert_eq!(hex.as_deref(), Some(bytes));
             assert_eq!(Record::decode(key, value), Ok(Some(record)));
         }
     }

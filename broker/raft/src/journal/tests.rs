@@ -126,7 +126,7 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
     let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[entry(0, 10)]);
     let path = Path::new(DIR).join(segment_name(0));
-    let first = |bytes: &[u8]| {
+    let open_error = |bytes: &[u8]| {
         let file = disk.open(&path, OpenMode::Write).expect("the file exists");
         file.write_at(&[IoSlice::new(bytes)], 0).expect("the disk works");
         open(&disk).map(drop).expect_err("it comes from a newer release").to_string()
@@ -137,9 +137,9 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
     let version = record::VERSION + 1;
     let body = head.body();
     Frame { sequence: 0, synced: 0, kind, version, body: &body }.put(&mut newer);
-    let why = first(&newer);
+    let why = open_error(&newer);
     assert!(why.contains("00000000000000000000.journal: a metadata log record has version 1"));
-    let why = first(b"SWJ2");
+    let why = open_error(b"SWJ2");
     assert!(why.contains("journal has format version 2"), "{why}");
 }
 
@@ -277,24 +277,28 @@ impl Step {
 
 /// Runs the steps until the power fails. Returns the confirmed state, and the possible states after
 /// the interrupted step.
-fn live(journal: &mut Journal, steps: &[Step], mut model: Contents) -> (Contents, Vec<Contents>) {
+fn run_steps(
+    journal: &mut Journal,
+    steps: &[Step],
+    mut model: Contents,
+) -> (Contents, Vec<Contents>) {
     for step in steps {
         let records = step.records(&model);
         // Any prefix of the records that were written together may be on disk.
-        let mut stages = vec![model.clone()];
+        let mut states = vec![model.clone()];
         for record in &records {
-            let mut next = stages.last().expect("there is a first stage").clone();
+            let mut next = states.last().expect("there is a first stage").clone();
             assert!(next.add(record.clone()), "the model follows its own steps");
-            stages.push(next);
+            states.push(next);
         }
         let done = match records.as_slice() {
             [JournalRecord::Purge(upto)] => purge(journal, *upto),
             records => journal.write(records).and_then(|()| journal.sync()),
         };
         if done.is_err() {
-            return (model, stages);
+            return (model, states);
         }
-        model = stages.pop().expect("there is a last stage");
+        model = states.pop().expect("there is a last stage");
     }
     (model.clone(), vec![model])
 }
@@ -313,7 +317,7 @@ proptest! {
         let disk = MemDisk::new();
         let (mut journal, contents) = open(&disk).expect("an empty directory is a new journal");
         disk.cut_power_after(cut);
-        let (_, possible) = live(&mut journal, &steps, contents);
+        let (_, possible) = run_steps(&mut journal, &steps, contents);
         disk.crash(seed);
 
         // The power may fail again while the journal is being opened.
@@ -327,7 +331,7 @@ proptest! {
             "found {:?}, possible were {:?}", contents, possible
         );
 
-        let (model, _) = live(&mut journal, &more, contents);
+        let (model, _) = run_steps(&mut journal, &more, contents);
         drop(journal);
         disk.crash(seed ^ 2);
         let (_, contents) = open(&disk).expect("a power cut damages nothing that was durable");

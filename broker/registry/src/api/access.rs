@@ -76,7 +76,7 @@ impl Access<'_> {
 
     /// Returns the first of the versions with an id that the caller may get. The error does not
     /// tell an id that the caller may not get from one that does not exist.
-    pub(super) fn pick<'v>(
+    pub(super) fn first_permitted<'v>(
         self,
         id: &str,
         holders: impl Iterator<Item = &'v Version>,

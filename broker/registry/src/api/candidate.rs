@@ -94,7 +94,8 @@ impl Candidate {
         }
     }
 
-    /// Returns the last of `versions` that is this schema, with the metadata and rules of `wanted`.
+    /// Returns the last of `versions` that equals this schema, with the metadata and rules of
+    /// `wanted`.
     pub(super) fn find<'v>(
         &self,
         call: &mut Call<'_>,
@@ -125,7 +126,7 @@ impl Candidate {
         Ok(None)
     }
 
-    /// Returns the last of `versions` that is this schema, as it was sent or with the inherited
+    /// Returns the last of `versions` that equals this schema, as it was sent or with the inherited
     /// metadata and rules.
     pub(super) fn find_either<'v>(
         &self,

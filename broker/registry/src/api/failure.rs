@@ -15,7 +15,7 @@ pub(super) type Outcome<T = RegistryReply> = Result<T, Failure>;
 pub(super) enum Failure {
     /// The caller gets this error.
     Refused(RegistryReply),
-    /// The handler needs a check that may not run now.
+    /// The handler needs a check that is not cached, and the checks are frozen.
     Unchecked,
 }
 
@@ -68,13 +68,13 @@ impl Failure {
         Code::SchemaNotFound.because("Schema not found")
     }
 
-    /// Returns the error for an invalid schema. `introduction` says which schema it is.
-    pub(super) fn invalid(introduction: impl Display, invalid: &Invalid) -> Self {
+    /// Returns the error for an invalid schema. `prefix` says which schema it is.
+    pub(super) fn invalid(prefix: impl Display, invalid: &Invalid) -> Self {
         let code = match invalid {
             Invalid::Malformed(_) => Code::InvalidSchema,
             Invalid::TooLarge(_) => Code::TooLarge,
         };
-        code.because(format!("{introduction}: {invalid}"))
+        code.because(format!("{prefix}: {invalid}"))
     }
 }
 

@@ -58,7 +58,8 @@ pub(crate) trait CallerPermissions {
 /// The work that a request takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cost {
-    /// It finds a schema by id, and parses nothing. An older copy of the catalog may answer a hit.
+    /// It finds a schema by id, and parses nothing. An older copy of the catalog may answer if it
+    /// has the id.
     ById,
     /// It parses nothing, and reads about one subject.
     Small,

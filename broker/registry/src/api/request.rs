@@ -68,20 +68,22 @@ impl Request {
         }
     }
 
-    /// Returns whether it asks for an immutable schema, so that an older catalog may answer a hit.
+    /// Returns whether it asks for an immutable schema, so that an older catalog may answer if it
+    /// has the schema.
     pub(crate) fn is_by_id(&self) -> bool {
         self.route.cost == Cost::ById && !self.query.flag("fetchMaxId")
     }
 
-    /// Returns whether a lookup by id names a subject that this catalog lacks. A newer one may find
-    /// that in another context.
+    /// Returns whether a lookup by id names a subject that this catalog lacks. A newer catalog may
+    /// have the subject in another context.
     pub(crate) fn names_unknown_subject(&self, catalog: &Catalog) -> bool {
         let named = self.qualify(self.query.text("subject").unwrap_or(""));
         let (context, name) = subject::split(&named);
         context.is_empty() && !name.is_empty() && !catalog.has_subject(&named)
     }
 
-    /// Returns whether it asks for a change. A registration does not count: most find their schema.
+    /// Returns whether it asks for a change. A registration does not count, because most are of a
+    /// schema that is already registered.
     pub(crate) fn may_change(&self) -> bool {
         matches!(
             (self.route.method, self.route.path),

@@ -15,7 +15,7 @@ const CONTAINER_BYTES: usize = 512;
 /// The memory that a name or a value takes in its container.
 const NODE_BYTES: usize = 128;
 
-/// The tags of a schema's fields, and its free properties.
+/// The tags of a schema's fields, and its free-form properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Metadata {

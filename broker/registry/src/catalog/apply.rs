@@ -129,8 +129,9 @@ impl Catalog {
             }
             self.remove_version(&version.subject_version);
         }
-        let trees = version.content.annotation_memory();
-        let bytes = value_bytes + trees + REFERENCE_BYTES * version.content.references.len();
+        let annotation_bytes = version.content.annotation_memory();
+        let bytes =
+            value_bytes + annotation_bytes + REFERENCE_BYTES * version.content.references.len();
         self.insert_version(version);
         Effect::Filled { bytes }
     }

@@ -159,16 +159,16 @@ impl Draft {
     }
 
     /// Like [`Self::skip`], but also past the ids of any lost import.
-    fn skip_lost(&mut self, context: &str, ids: i32, numbers: Placeholder) {
+    fn skip_lost(&mut self, context: &str, ids: i32, placeholder: Placeholder) {
         let below_first =
             FIRST_ID_AFTER_LOSS.saturating_sub(self.catalog.greatest_id(context)).max(0);
-        self.skip(context, ids + below_first, numbers);
+        self.skip(context, ids + below_first, placeholder);
     }
 
-    /// Writes a placeholder with these numbers, `ids` above the context's greatest id.
-    fn skip(&mut self, context: &str, ids: i32, numbers: Placeholder) {
+    /// Writes `placeholder` with an id that is `ids` above the context's greatest id.
+    fn skip(&mut self, context: &str, ids: i32, placeholder: Placeholder) {
         let id = self.catalog.greatest_id(context).saturating_add(ids);
-        let version = Placeholder { id, ..numbers }.version(context);
+        let version = Placeholder { id, ..placeholder }.version(context);
         self.set(&Slot::Version(version.subject_version.clone()), version.value(false));
     }
 

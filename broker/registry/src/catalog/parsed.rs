@@ -1,5 +1,5 @@
-//! A record whose JSON has been read. That needs no catalog, so a load reads some records while it
-//! applies others.
+//! A record whose JSON has been parsed. Parsing needs no catalog, so a load parses some records
+//! while it applies others.
 
 use super::key::{Key, Slot};
 use super::version::Version;

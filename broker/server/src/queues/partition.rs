@@ -149,7 +149,7 @@ impl State {
     /// Returns whether no member fetches and nothing is pending, so that a reset of the stored
     /// state would affect no member.
     pub(super) fn is_idle(&self) -> bool {
-        !self.is_fetched && self.window.as_ref().is_some_and(Window::is_settled)
+        !self.is_fetched && self.window.as_ref().is_some_and(Window::is_evictable)
     }
 
     /// Asks for a round trip that checks whether the stored state has been reset or deleted.
@@ -434,7 +434,7 @@ impl SharePartition {
     pub(crate) fn close_if_idle(&self) -> bool {
         let mut state = self.state.lock();
         let is_settled = |window: &Window| {
-            window.is_settled() && state.round_trip_wanted <= self.progress.borrow().0
+            window.is_evictable() && state.round_trip_wanted <= self.progress.borrow().0
         };
         state.is_closed |= state.sessions == 0 && state.window.as_ref().is_none_or(is_settled);
         state.is_closed

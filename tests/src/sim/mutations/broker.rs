@@ -112,7 +112,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the offsets of an aborted transaction are committed",
         by: By::Broker,
         file: "broker/engine/src/group/stored.rs",
-        place: "let counts = «marker.outcome == Outcome::Commit»;",
+        place: "let is_commit = «marker.outcome == Outcome::Commit»;",
         wrong: "marker.outcome == marker.outcome",
     },
     Mutation {

@@ -77,7 +77,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the trash does not yield to inodes (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
-        place: "if «inodes.is_short()» {",
+        place: "if «inodes.is_under_pressure()» {",
         wrong: "false",
     },
     Mutation {

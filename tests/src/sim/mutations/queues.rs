@@ -61,7 +61,7 @@ pub(super) const MUTATIONS_OF_RULES: &[Mutation] = &[
         by: By::Queues,
         file: "broker/engine/src/share/window/mod.rs",
         place: "waiting.known = «next.map_or(self.end, |(range, _)| range.start)»;",
-        wrong: "waiting.known.max(shown)",
+        wrong: "waiting.known.max(read_end)",
     },
     Mutation {
         description: "a planned move does not wait for the locks (was a real bug)",

@@ -14,7 +14,7 @@ use protocol::ErrorCode;
 use protocol::consumer as embedded;
 use protocol::ids::{TimestampMs, TopicPartition};
 
-use super::draft::FRAME;
+use super::draft::RECORD_OVERHEAD_BYTES;
 use super::heartbeat::{no_such_group, no_such_member};
 use super::{ConsumerGroup, JOIN_EPOCH, PartitionSet, TopicIdPartition};
 use crate::group::classic::ClassicGroup;
@@ -80,13 +80,13 @@ impl ConsumerGroup {
         }
         let classic =
             Vec::from_iter(self.members.values().filter_map(|member| member.classic.as_ref()));
-        let is_settled = |id| {
+        let is_reconciled = |id| {
             let current = self.current.get(id);
             current.is_some_and(|current| {
                 current.epoch == self.assignment_epoch && current.revoking.is_empty()
             })
         };
-        if classic.len() > config.size_max || !self.members.keys().all(is_settled) {
+        if classic.len() > config.size_max || !self.members.keys().all(is_reconciled) {
             return None;
         }
         let mut support = Support::default();
@@ -104,9 +104,11 @@ impl ConsumerGroup {
     fn size_max(&self) -> usize {
         let size = |(id, member): (&MemberId, &Subscription)| {
             let member = ConsumerEntry::Member(id.clone(), Some(member.clone())).size_max();
-            member + ConsumerEntry::Current(id.clone(), Some(self.current(id))).size_max() + FRAME
+            member
+                + ConsumerEntry::Current(id.clone(), Some(self.current(id))).size_max()
+                + RECORD_OVERHEAD_BYTES
         };
-        FRAME + self.members.iter().map(size).sum::<usize>()
+        RECORD_OVERHEAD_BYTES + self.members.iter().map(size).sum::<usize>()
     }
 
     /// Returns the classic group that results when `request` joins, or `None` if the group keeps
@@ -226,7 +228,7 @@ impl Coordinator {
 
     /// Drops the in-memory state of the classic group. Members with parked requests are told to
     /// rejoin.
-    pub(super) fn take_over(&mut self, now: Now, id: &GroupId, out: &mut Out<Self>) {
+    pub(super) fn drop_classic_state(&mut self, now: Now, id: &GroupId, out: &mut Out<Self>) {
         let Some(group) = self.live.get(id) else { return };
         for member in group.members.iter() {
             let session = Timer::Session(id.clone(), member.id.clone());

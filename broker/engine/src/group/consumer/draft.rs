@@ -77,7 +77,9 @@ impl<'a> Draft<'a> {
 
     /// Returns whether each entry fits into a record.
     pub(super) fn fits(&self, record_bytes_max: usize) -> bool {
-        self.entries.iter().all(|entry| entry.size_max() + FRAME <= record_bytes_max)
+        self.entries
+            .iter()
+            .all(|entry| entry.size_max() + RECORD_OVERHEAD_BYTES <= record_bytes_max)
     }
 
     /// Returns the entries as records. The group epoch comes first, so the assignment is recomputed
@@ -157,7 +159,7 @@ impl<'a> Draft<'a> {
 
 /// The bytes that a record needs in addition to its [`ConsumerEntry`], for the group id and the
 /// enclosing batch.
-pub(super) const FRAME: usize = 512;
+pub(super) const RECORD_OVERHEAD_BYTES: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {
     let all = &group.subscriptions;
@@ -182,8 +184,9 @@ fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId
         };
         Some((id, image.topics().by_id(id)?.partitions.iter().map(racks).collect()))
     });
-    let shares = assignor(group, default).1(&subscribers, &topic_racks.collect::<TopicRacks>());
-    group.members.keys().cloned().zip(shares).collect()
+    let assignments =
+        assignor(group, default).1(&subscribers, &topic_racks.collect::<TopicRacks>());
+    group.members.keys().cloned().zip(assignments).collect()
 }
 
 /// Returns the assignor that most members prefer. The default is used if there is a tie, or no

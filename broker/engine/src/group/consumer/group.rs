@@ -150,9 +150,10 @@ impl ConsumerGroup {
         if self.epoch.epoch != self.assignment_epoch {
             return Ok(());
         }
-        let mut shared = BTreeSet::new();
-        let twice = self.targets.values().flatten().find(|partition| !shared.insert(**partition));
-        twice.map_or(Ok(()), |partition| {
+        let mut targeted = BTreeSet::new();
+        let duplicate =
+            self.targets.values().flatten().find(|partition| !targeted.insert(**partition));
+        duplicate.map_or(Ok(()), |partition| {
             Err(format!("{partition:?} is in the targets of two members"))
         })
     }

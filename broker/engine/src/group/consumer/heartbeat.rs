@@ -109,7 +109,7 @@ impl Coordinator {
         for record in draft.into_records(id) {
             out.record(record);
         }
-        self.take_over(now, id, out);
+        self.drop_classic_state(now, id, out);
         let soft_state = self.soft_state.entry(id.clone()).or_default();
         if has_assigned {
             soft_state.assignment_interval.restart(now.instant);
@@ -255,7 +255,7 @@ fn admit(
     };
     // If the old or the new static member uses the classic protocol, the old one need not have sent
     // a leave request.
-    let changes =
+    let involves_classic =
         |holder: &MemberId| request.classic.is_some() || draft.members[holder].classic.is_some();
     match holder {
         None if joins && draft.members.len() >= size_max => {
@@ -276,7 +276,9 @@ fn admit(
             let message = format!("The group.instance.id now belongs to member {holder}.");
             refuse(ErrorCode::FencedInstanceId, message)
         }
-        Some(holder) if draft.current(&holder).epoch != STATIC_LEAVE_EPOCH && !changes(&holder) => {
+        Some(holder)
+            if draft.current(&holder).epoch != STATIC_LEAVE_EPOCH && !involves_classic(&holder) =>
+        {
             let message = format!("The group.instance.id is still in use by member {holder}.");
             refuse(ErrorCode::UnreleasedInstanceId, message)
         }
@@ -308,8 +310,8 @@ fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Api
         })
     };
     // The response with the new epoch may have been lost.
-    let has_missed_one = request.epoch == current.previous && owns_only_assigned();
-    if request.epoch == current.epoch || request.epoch < current.epoch && has_missed_one {
+    let has_missed_response = request.epoch == current.previous && owns_only_assigned();
+    if request.epoch == current.epoch || request.epoch < current.epoch && has_missed_response {
         return Ok(());
     }
     let message = format!(
@@ -322,7 +324,7 @@ fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Api
 /// Stores the member's subscription. Returns whether the group's subscriptions have changed.
 fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
     let before = draft.members.get(&request.member_id);
-    if before.is_some_and(|before| request.keeps(before)) {
+    if before.is_some_and(|before| request.leaves_unchanged(before)) {
         return false;
     }
     let before = before.cloned();
@@ -403,7 +405,7 @@ impl ConsumerHeartbeat {
 
     /// Returns whether the request leaves a subscription as it is, without comparing its topics.
     /// Most heartbeats do.
-    fn keeps(&self, known: &Subscription) -> bool {
+    fn leaves_unchanged(&self, known: &Subscription) -> bool {
         self.topics.is_none()
             && self.pattern.is_none()
             && self.matched.is_none()
@@ -430,15 +432,16 @@ impl ConsumerHeartbeat {
     /// Returns the member's new subscription. Missing fields keep their previous values.
     fn subscription(&self, before: Option<&Subscription>) -> Subscription {
         let topics = || before.map(|before| before.topics.clone()).unwrap_or_default();
-        let kept = |sent: &Option<Arc<str>>, known: fn(&Subscription) -> &Option<Arc<str>>| {
-            sent.clone().or_else(|| before.and_then(|before| known(before).clone()))
-        };
+        let sent_or_known =
+            |sent: &Option<Arc<str>>, known: fn(&Subscription) -> &Option<Arc<str>>| {
+                sent.clone().or_else(|| before.and_then(|before| known(before).clone()))
+            };
         Subscription {
             instance_id: self
                 .instance_id
                 .clone()
                 .or_else(|| before.and_then(|before| before.instance_id.clone())),
-            rack: kept(&self.rack, |before| &before.rack),
+            rack: sent_or_known(&self.rack, |before| &before.rack),
             client_id: self.client_id.clone(),
             client_host: self.client_host.clone(),
             topics: self.topics.clone().map_or_else(topics, Arc::new),
@@ -450,7 +453,7 @@ impl ConsumerHeartbeat {
                 .rebalance_timeout
                 .or_else(|| before.map(|before| before.rebalance_timeout))
                 .unwrap_or_default(),
-            assignor: kept(&self.assignor, |before| &before.assignor),
+            assignor: sent_or_known(&self.assignor, |before| &before.assignor),
             classic: self.classic.clone(),
         }
     }

@@ -15,17 +15,17 @@ use crate::machine::{Now, Out};
 impl Coordinator {
     /// Gives every member a full session timeout after a replay, and a full rebalance timeout if it
     /// has to revoke partitions.
-    pub(in crate::group) fn expect_consumers(&mut self, now: Now) {
+    pub(in crate::group) fn start_consumer_timers(&mut self, now: Now) {
         let groups =
             self.stored.groups().filter_map(|(id, group)| Some((id, group.consumer.as_deref()?)));
         for (id, group) in groups {
-            for (member, wants) in &group.members {
-                let classic = wants.classic.as_ref().map(|classic| classic.session_timeout);
+            for (member, subscription) in &group.members {
+                let classic = subscription.classic.as_ref().map(|classic| classic.session_timeout);
                 let session = classic.unwrap_or(self.config.consumer_session_timeout);
                 let session = now.instant.after(session);
                 self.timers.set(Timer::Session(id.clone(), member.clone()), session);
                 if group.current(member).state == MemberState::Revoking {
-                    let until = now.instant.after(wants.rebalance_timeout);
+                    let until = now.instant.after(subscription.rebalance_timeout);
                     self.timers.set(Timer::Revoke(id.clone(), member.clone()), until);
                 }
             }
@@ -53,11 +53,11 @@ impl Coordinator {
         if request.epoch == STATIC_LEAVE_EPOCH && is_static {
             // Its partitions are reserved until its session ends.
             let mut draft = Draft::of(group);
-            let mut away = draft.current(member);
-            away.epoch = STATIC_LEAVE_EPOCH;
-            away.state = MemberState::Stable;
-            away.revoking = PartitionSet::new();
-            draft.add(ConsumerEntry::Current(member.clone(), Some(away)));
+            let mut departed = draft.current(member);
+            departed.epoch = STATIC_LEAVE_EPOCH;
+            departed.state = MemberState::Stable;
+            departed.revoking = PartitionSet::new();
+            draft.add(ConsumerEntry::Current(member.clone(), Some(departed)));
             for record in draft.into_records(id) {
                 out.record(record);
             }

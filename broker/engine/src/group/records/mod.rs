@@ -112,7 +112,7 @@ impl Record {
     /// The maximum size in a batch: the key, the value, and the varints around them. Cheap to
     /// compute, and never too low.
     pub fn size_max(&self) -> usize {
-        const AROUND: usize = 64;
+        const OVERHEAD_BYTES: usize = 64;
         let length = match self {
             Self::Offset { group, topic, value, .. } => {
                 group.len() + topic.len() + value.as_ref().map_or(0, CommittedOffset::size_max)
@@ -128,7 +128,7 @@ impl Record {
             Self::Streams(group, entry) => group.len() + entry.size(),
             Self::Ended { .. } => 0,
         };
-        AROUND + length
+        OVERHEAD_BYTES + length
     }
 
     /// Encodes the key and the value.

@@ -38,7 +38,7 @@ fn layout(name: &str) -> Encoded {
     golden(LAYOUTS).find(|(known, _)| *known == name).expect("a known name").1
 }
 
-fn position(layout_name: &str) -> CommittedOffset {
+fn committed_offset(layout_name: &str) -> CommittedOffset {
     match decode(layout(layout_name)) {
         Record::Offset { value: Some(value), .. } => value,
         other => panic!("{other:?}"),
@@ -62,23 +62,23 @@ fn records_of_a_kafka_broker_are_read_and_rewritten_byte_for_byte() {
 #[test]
 fn records_of_a_kafka_broker_have_the_expected_values() {
     let records: Vec<_> = golden(BROKER).map(|(_, bytes)| decode(bytes)).collect();
-    let Record::Group { group, value: Some(settled) } = &records[1] else {
+    let Record::Group { group, value: Some(stable) } = &records[1] else {
         panic!("{:?}", records[1])
     };
-    assert_eq!((group.as_str(), settled.generation), ("logstash", Generation(1)));
-    let member = settled.members.first().expect("one member");
+    assert_eq!((group.as_str(), stable.generation), ("logstash", Generation(1)));
+    let member = stable.members.first().expect("one member");
     assert_eq!(member.instance_id.as_deref(), Some("shipper-1"));
-    assert_eq!(Some(&member.member_id), settled.leader.as_ref());
+    assert_eq!(Some(&member.member_id), stable.leader.as_ref());
     assert_eq!((&*member.client_id, &*member.client_host), ("logstash-0", "/127.0.0.1"));
     assert_eq!(member.session_timeout, Duration::from_secs(45));
-    let Record::Offset { topic, value: Some(kept), .. } = &records[2] else {
+    let Record::Offset { topic, value: Some(commit), .. } = &records[2] else {
         panic!("{:?}", records[2])
     };
     assert_eq!(
-        (topic.as_str(), kept.offset, kept.leader_epoch),
+        (topic.as_str(), commit.offset, commit.leader_epoch),
         ("apache_logs", Offset(20), LeaderEpoch(0))
     );
-    assert_eq!(kept.topic_id.to_string(), "ncY70lLSSj25S38zmlVKtw");
+    assert_eq!(commit.topic_id.to_string(), "ncY70lLSSj25S38zmlVKtw");
     let tombstones = records.iter().filter(|record| {
         matches!(record, Record::Offset { value: None, .. } | Record::Group { value: None, .. })
     });
@@ -88,14 +88,14 @@ fn records_of_a_kafka_broker_have_the_expected_values() {
 #[test]
 fn every_layout_of_an_offset_commit_is_read() {
     for number in 0..=4 {
-        let kept = position(&format!("offset commit, layout {number}"));
-        assert_eq!((kept.offset, &*kept.metadata), (Offset(42), "grüße"), "layout {number}");
-        assert_eq!(kept.committed, TimestampMs(1_700_000_000_000), "layout {number}");
+        let commit = committed_offset(&format!("offset commit, layout {number}"));
+        assert_eq!((commit.offset, &*commit.metadata), (Offset(42), "grüße"), "layout {number}");
+        assert_eq!(commit.committed, TimestampMs(1_700_000_000_000), "layout {number}");
         let epoch = if number >= 3 { LeaderEpoch(7) } else { LeaderEpoch::NONE };
-        assert_eq!(kept.leader_epoch, epoch, "layout {number}");
+        assert_eq!(commit.leader_epoch, epoch, "layout {number}");
         let expires = if number == 1 { TimestampMs(1_700_000_005_000) } else { TimestampMs::NONE };
-        assert_eq!(kept.expires, expires, "layout {number}");
-        assert_eq!(kept.topic_id == TopicId::ZERO, number < 4, "layout {number}");
+        assert_eq!(commit.expires, expires, "layout {number}");
+        assert_eq!(commit.topic_id == TopicId::ZERO, number < 4, "layout {number}");
     }
 }
 
@@ -164,10 +164,10 @@ fn an_unknown_version_is_an_error_that_names_it() {
 fn a_truncated_or_corrupt_record_never_causes_a_panic() {
     for (name, bytes) in golden(LAYOUTS).chain(golden(BROKER)) {
         let Some(value) = bytes.value else { continue };
-        let foreign = name.starts_with("consumer");
+        let is_consumer_protocol = name.starts_with("consumer");
         for length in 0..value.len() {
             let result = Record::decode(bytes.key.clone(), Some(value.slice(..length)));
-            assert!(foreign || result.is_err(), "{name} truncated to {length}");
+            assert!(is_consumer_protocol || result.is_err(), "{name} truncated to {length}");
         }
         for at in 0..value.len() {
             let mut corrupt = value.to_vec();
@@ -176,7 +176,7 @@ fn a_truncated_or_corrupt_record_never_causes_a_panic() {
         }
         for length in 0..bytes.key.len() {
             assert!(
-                Record::decode(bytes.key.slice(..length), None).is_err() || foreign,
+                Record::decode(bytes.key.slice(..length), None).is_err() || is_consumer_protocol,
                 "{name}'s key truncated to {length}"
             );
         }

@@ -51,8 +51,10 @@ pub(super) fn assign<'a>(
             topics.iter().flat_map(|(id, indexes)| indexes.iter().map(|index| (*id, *index)));
         let partitions = Vec::from_iter(partitions);
         let widest = members.iter().map(|member| subscribed[member]).max().unwrap_or(1);
-        let sharing = sharing(widest, members.len());
-        for (id, own) in members.iter().zip(spread(&partitions, sharing, members.len())) {
+        let members_per_partition = members_per_partition(widest, members.len());
+        for (id, own) in
+            members.iter().zip(spread(&partitions, members_per_partition, members.len()))
+        {
             let target = targets.entry(id).or_default();
             for (topic, index) in own {
                 _ = target.entry(topic).or_default().insert(index);
@@ -64,17 +66,17 @@ pub(super) fn assign<'a>(
 
 /// Returns the number of members that read each partition, if a member subscribes to at most this
 /// many.
-fn sharing(partitions: usize, members: usize) -> usize {
+fn members_per_partition(partitions: usize, members: usize) -> usize {
     (members * PARTITIONS_MAX / partitions).max(2).min(members)
 }
 
-/// Gives each partition to `sharing` consecutive members, and returns the partitions of each
-/// member.
-fn spread<P: Copy>(partitions: &[P], sharing: usize, members: usize) -> Vec<Vec<P>> {
+/// Gives each partition to `members_each` consecutive members, and returns the partitions
+/// of each member.
+fn spread<P: Copy>(partitions: &[P], members_each: usize, members: usize) -> Vec<Vec<P>> {
     let mut all = vec![Vec::new(); members];
     for (number, partition) in partitions.iter().enumerate() {
         let first = number * members / partitions.len();
-        for member in first..first + sharing {
+        for member in first..first + members_each {
             all[member % members].push(*partition);
         }
     }
@@ -89,7 +91,7 @@ mod tests {
     fn members_get_all_partitions_or_equal_parts_that_overlap() {
         for count in [1, 8, 256, 257, 700, 3_000] {
             for members in (1..20).chain([200, 1_000]) {
-                let readers = sharing(count, members);
+                let readers = members_per_partition(count, members);
                 assert!(readers == members || (readers >= 2 && count > PARTITIONS_MAX));
                 let all = spread(&Vec::from_iter(0..count), readers, members);
                 let least = readers * count / members;

@@ -91,9 +91,9 @@ impl Coordinator {
         let has_changed = subscribe(&mut draft, &caller, rack, topics);
         let soft_state = self.shares.get(id);
         // The targets stay valid until a subscription or the metadata changes.
-        let settled = soft_state.and_then(|state| state.settled.as_ref());
-        let is_settled =
-            !has_changed && settled.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
+        let targets_image = soft_state.and_then(|state| state.targets_image.as_ref());
+        let are_targets_current =
+            !has_changed && targets_image.is_some_and(|image| Arc::ptr_eq(image, &caller.image));
         // The old target of a member may have topics that it no longer wants.
         let is_urgent = has_changed
             && earlier.is_some_and(|previous| drops_topics(&previous, &draft.members[member]));
@@ -105,7 +105,7 @@ impl Coordinator {
         let wait =
             assignment_interval.wait(now.instant, draft.members.len(), caller.assignment_interval);
         let may_assign = wait.is_none();
-        let (work, has_assigned) = if may_assign && !is_settled {
+        let (work, has_assigned) = if may_assign && !are_targets_current {
             assign(&mut draft, &caller, has_changed, now)
         } else {
             if has_changed {
@@ -126,10 +126,10 @@ impl Coordinator {
             draft.add(Entry::Current(member.clone(), Some(current)));
         }
         self.record_share(id, draft, out)?;
-        if !is_settled {
+        if !are_targets_current {
             let is_complete = may_assign && work.initialize.is_empty() && work.delete.is_empty();
             let soft_state = self.shares.entry(id.clone()).or_default();
-            soft_state.settled = is_complete.then(|| Arc::clone(&caller.image));
+            soft_state.targets_image = is_complete.then(|| Arc::clone(&caller.image));
             if may_assign {
                 soft_state.assignment_interval.restart(now.instant);
             }
@@ -150,9 +150,9 @@ impl Coordinator {
     }
 
     /// Makes a later heartbeat of a share group check whether its targets are still complete.
-    pub(in crate::group) fn unsettle_share(&mut self, id: &crate::group::GroupId) {
+    pub(in crate::group) fn invalidate_share_targets(&mut self, id: &crate::group::GroupId) {
         if let Some(soft_state) = self.shares.get_mut(id) {
-            soft_state.settled = None;
+            soft_state.targets_image = None;
         }
     }
 
@@ -225,15 +225,15 @@ fn subscribe(
     has_changed
 }
 
-/// Records new partitions, and computes the targets if anything has changed. Returns the open work,
-/// and whether it computed them.
+/// Records new partitions, and computes the targets if anything has changed. Returns the pending
+/// work, and whether it computed them.
 fn assign(
     draft: &mut Draft<'_, Share>,
     caller: &Caller,
     has_changed: bool,
     now: Now,
 ) -> (StateWork, bool) {
-    let group = draft.whole();
+    let group = draft.materialize();
     let lists = group.members.values().map(|member| &member.subscribed_topic_names);
     let mut lists = Vec::from_iter(lists);
     // The members of a group usually have the same topics.
@@ -249,7 +249,7 @@ fn assign(
     let mut assignable = BTreeMap::new();
     topics.forget_purged(image);
     for (name, topic) in names.iter().filter_map(|name| Some((name, image.topic(name)?))) {
-        // The source of a link has the state of its copies.
+        // While a link copies a topic, its share state is at the source.
         if !image.links().is_copy(topic.id) {
             assignable.insert(name, (topic.id, topics.subscribe(topic)));
         }

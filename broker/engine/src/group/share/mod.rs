@@ -4,7 +4,7 @@
 //! Members revoke nothing, so a target becomes current at its member's next heartbeat. Only
 //! partitions whose state exists at a share coordinator are assigned. The coordinator records each
 //! as *initializing*, and returns it as [`StateWork`]. Its host carries that out, and reports back.
-//! Every heartbeat returns the work that is still open, so a host that fails leaves nothing behind.
+//! Every heartbeat returns the work that is still pending, so none is lost if a host fails.
 
 mod assignor;
 mod heartbeat;
@@ -28,7 +28,7 @@ use crate::metadata::Image;
 /// The maximum length of a member id, which is that of a UUID.
 pub const MEMBER_ID_MAX: usize = 36;
 
-/// The layouts of a share group.
+/// The record layouts of a share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Share;
 
@@ -53,7 +53,7 @@ impl Kind for Share {
     }
 
     /// Sorts the topics for binary searches, because another broker may have written the record.
-    fn kept(member: &ShareMemberValue) -> ShareMemberValue {
+    fn normalized(member: &ShareMemberValue) -> ShareMemberValue {
         let mut member = member.clone();
         member.subscribed_topic_names.sort_unstable();
         member
@@ -70,7 +70,7 @@ pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
 #[derive(Debug, Default)]
 pub(super) struct ShareSoftState {
     /// The metadata that the targets were computed from, if they are complete.
-    settled: Option<Arc<Image>>,
+    targets_image: Option<Arc<Image>>,
     assignment_interval: AssignmentInterval,
 }
 

@@ -205,7 +205,7 @@ impl Coordinator {
         let ShareAdmin { group: id, action, image } = request;
         let group = self.share_group(&id)?;
         let mut draft = Draft::of(group);
-        let mut topics = Topics::of(&draft.whole());
+        let mut topics = Topics::of(&draft.materialize());
         match action {
             _ if id.is_empty() || self.is_refused_id(&id) => {
                 return Err(ApiError::new(ErrorCode::InvalidGroupId, "The group id is invalid."));

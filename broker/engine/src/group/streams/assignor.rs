@@ -35,13 +35,13 @@ impl MemberState<'_> {
 }
 
 /// Returns the number of changelog records that a member still has to restore for a task, if it has
-/// said so.
+/// reported its offsets.
 pub(super) fn lag([restored, ends]: &TaskOffsets, task: &Task) -> Option<i64> {
     let find = |all: &[TaskOffset]| {
-        let place = |offset: &TaskOffset| {
+        let compare = |offset: &TaskOffset| {
             (&offset.subtopology_id, offset.partition).cmp(&(&task.0, task.1))
         };
-        Some(all[all.binary_search_by(place).ok()?].offset)
+        Some(all[all.binary_search_by(compare).ok()?].offset)
     };
     let end = find(ends).filter(|end| *end != UNKNOWN_OFFSET)?;
     Some(end.saturating_sub(find(restored)?))
@@ -114,7 +114,7 @@ pub(super) fn assign(
 }
 
 /// Gives each task to a member, so that their numbers differ by at most one. Returns the tasks with
-/// a new owner, those first that it has begun to warm up.
+/// a new owner, starting with those that it has begun to warm up.
 fn place_active(
     member_states: &mut [MemberState<'_>],
     tasks: &BTreeMap<Task, bool>,
@@ -138,7 +138,7 @@ fn place_active(
     }
     let mut free = Vec::from_iter(free);
     free.sort_by_key(|task| (!warming.contains(*task), !tasks[*task]));
-    let near = holders(member_states, |member_state| {
+    let with_state = holders(member_states, |member_state| {
         let restored = member_state.offsets.into_iter().flat_map(|[restored, _]| restored);
         let restored = restored.map(|offset| (offset.subtopology_id.clone(), offset.partition));
         member_state.before.iter().flatten().cloned().chain(restored).collect()
@@ -153,7 +153,7 @@ fn place_active(
                 member_state.before.each_ref().map(|tasks| tasks.contains(task));
             (Reverse((has_warmup, has_standby)), lag.unwrap_or(i64::MAX), loads.load(*at), *at)
         };
-        let at = (near.get(task).into_iter().flatten().copied())
+        let at = (with_state.get(task).into_iter().flatten().copied())
             .chain(loads.lightest(&BTreeSet::new()))
             .filter(has_capacity)
             .min_by_key(cost)

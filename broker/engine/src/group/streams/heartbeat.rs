@@ -108,7 +108,7 @@ impl Coordinator {
         if new_offsets.is_some() {
             offsets.set(member, new_offsets.clone());
         }
-        let has_changed = describe_member(&mut draft, &caller, &request)?;
+        let has_changed = store_member(&mut draft, &caller, &request)?;
         let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed = group_status
             .began
@@ -237,14 +237,14 @@ impl Coordinator {
         let current = self.stored.group(id).and_then(|group| group.streams()?.current.get(member));
         if let Some(current) = current.filter(|_| request.member_epoch == STATIC_LEAVE_EPOCH) {
             // Its tasks are reserved until its session ends.
-            let away = reconcile::value(
+            let departed = reconcile::value(
                 current,
                 (STATIC_LEAVE_EPOCH, STABLE),
                 [&reconcile::owned(current)[0], &Roles::default()],
             );
             out.record(Record::Streams(
                 id.clone(),
-                Entry::Current(member.clone(), Some(away)).into(),
+                Entry::Current(member.clone(), Some(departed)).into(),
             ));
             self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         } else {
@@ -386,7 +386,7 @@ fn admit(
 }
 
 /// Stores the member and the topology. Returns whether the assignment may depend on a change.
-fn describe_member(
+fn store_member(
     draft: &mut Draft<'_, Streams>,
     caller: &Caller,
     request: &StreamsGroupHeartbeatRequest,
@@ -472,7 +472,7 @@ fn assign(
     let Some(now) = now.filter(|_| assignment_epoch != draft.assignment_epoch()) else {
         return false;
     };
-    let targets = assignor::assign(&draft.whole(), layout, offsets, settings, is_overdue);
+    let targets = assignor::assign(&draft.materialize(), layout, offsets, settings, is_overdue);
     for (id, target) in targets {
         draft.add(Entry::Target(id, Some(assignment(&target))));
     }

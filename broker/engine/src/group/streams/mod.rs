@@ -25,7 +25,7 @@ pub use self::topics::{Layout, MISSING_INTERNAL_TOPICS, lay_out};
 use super::ids::MemberId;
 use super::roster::{Entry, HeldTask, Kind, Roster};
 
-/// The layouts of a streams group.
+/// The record layouts of a streams group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Streams;
 
@@ -57,7 +57,11 @@ impl Kind for Streams {
         let mut held = Vec::new();
         for roles in reconcile::owned(current) {
             for (role, tasks) in roles.into_iter().enumerate() {
-                held.extend(tasks.into_iter().map(|(part, index)| (part, index, role == ACTIVE)));
+                held.extend(
+                    tasks
+                        .into_iter()
+                        .map(|(subtopology, index)| (subtopology, index, role == ACTIVE)),
+                );
             }
         }
         held
@@ -112,9 +116,9 @@ impl StreamsGroup {
     /// Returns the topics that the topology reads, each with the first subtopology that does.
     pub(super) fn readers(&self) -> BTreeMap<&str, &StrBytes> {
         let mut readers = BTreeMap::new();
-        for part in self.work.iter().flat_map(|topology| &topology.subtopologies) {
-            for name in topics::sources(part) {
-                readers.entry(name.as_str()).or_insert(&part.subtopology_id);
+        for subtopology in self.work.iter().flat_map(|topology| &topology.subtopologies) {
+            for name in topics::sources(subtopology) {
+                readers.entry(name.as_str()).or_insert(&subtopology.subtopology_id);
             }
         }
         readers

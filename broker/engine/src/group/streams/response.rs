@@ -81,7 +81,7 @@ fn endpoints_if_changed(
         Some(NO_ENDPOINTS) if group.members[member].user_endpoint.is_none() => Vec::new(),
         // A change of the layout changes the group's record, too.
         Some(epoch) if epoch == sent && group.is_unchanged() => return (epoch, None),
-        _ => endpoints(&group.whole(), layout),
+        _ => endpoints(&group.materialize(), layout),
     };
     // A number that is derived from the list stays valid when the coordinator moves.
     let epoch = if list.is_empty() {
@@ -95,13 +95,15 @@ fn endpoints_if_changed(
 /// Returns the source partitions whose state each member serves to interactive queries.
 fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions> {
     // The widest sources come first, so a task visits only those that have its partition.
-    let widest_first = |part| {
+    let widest_first = |subtopology| {
         let counted =
-            topics::sources(part).filter_map(|name| Some((*layout.counts.get(name)?, name)));
+            topics::sources(subtopology).filter_map(|name| Some((*layout.counts.get(name)?, name)));
         Vec::from_iter(BTreeSet::from_iter(counted).into_iter().rev())
     };
-    let parts = group.work.iter().flat_map(|topology| &topology.subtopologies);
-    let parts = BTreeMap::from_iter(parts.map(|part| (&part.subtopology_id, widest_first(part))));
+    let subtopologies = group.work.iter().flat_map(|topology| &topology.subtopologies);
+    let subtopologies = BTreeMap::from_iter(
+        subtopologies.map(|subtopology| (&subtopology.subtopology_id, widest_first(subtopology))),
+    );
     let of_member = |(id, member): (&MemberId, &Arc<StreamsMemberValue>)| {
         let user_endpoint = member.user_endpoint.clone()?;
         let [roles, _] = reconcile::owned(group.current.get(id)?);
@@ -109,7 +111,7 @@ fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions>
             .map(|roles| {
                 let mut by_topic = BTreeMap::<_, Vec<i32>>::new();
                 for (id, index) in roles.iter().flatten() {
-                    let sources = parts.get(id).into_iter().flatten();
+                    let sources = subtopologies.get(id).into_iter().flatten();
                     for (_, name) in sources.take_while(|(count, _)| index < count) {
                         by_topic.entry((*name).clone()).or_default().push(*index);
                     }

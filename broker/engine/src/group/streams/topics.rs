@@ -45,12 +45,15 @@ pub struct Layout {
     pub status: Option<Status>,
 }
 
-pub(super) fn sources(part: &Subtopology) -> impl Iterator<Item = &StrBytes> {
-    part.source_topics.iter().chain(part.repartition_source_topics.iter().map(|topic| &topic.name))
+pub(super) fn sources(subtopology: &Subtopology) -> impl Iterator<Item = &StrBytes> {
+    subtopology
+        .source_topics
+        .iter()
+        .chain(subtopology.repartition_source_topics.iter().map(|topic| &topic.name))
 }
 
-fn internal(part: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
-    part.repartition_source_topics.iter().chain(&part.state_changelog_topics)
+fn internal(subtopology: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
+    subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics)
 }
 
 fn invalid(why: impl Into<String>) -> ApiError {
@@ -59,10 +62,10 @@ fn invalid(why: impl Into<String>) -> ApiError {
 
 /// Checks the length of each id of a subtopology in a request.
 pub(super) fn check_ids(request: &StreamsGroupHeartbeatRequest) -> Result<(), ApiError> {
-    let parts = request.topology.iter().flat_map(|topology| &topology.subtopologies);
+    let subtopologies = request.topology.iter().flat_map(|topology| &topology.subtopologies);
     let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let offsets = [&request.task_offsets, &request.task_end_offsets];
-    let mut ids = (parts.map(|part| &part.subtopology_id))
+    let mut ids = (subtopologies.map(|subtopology| &subtopology.subtopology_id))
         .chain(tasks.into_iter().flatten().flatten().map(|item| &item.subtopology_id))
         .chain(offsets.into_iter().flatten().flatten().map(|item| &item.subtopology_id));
     if ids.any(|id| id.len() > SUBTOPOLOGY_ID_MAX) {
@@ -75,9 +78,13 @@ pub(super) fn check_ids(request: &StreamsGroupHeartbeatRequest) -> Result<(), Ap
 
 /// Checks a topology by itself.
 pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
-    let parts = &topology.subtopologies;
-    let ids = BTreeSet::from_iter(parts.iter().map(|part| &part.subtopology_id));
-    if parts.len() > SUBTOPOLOGIES_MAX || ids.len() < parts.len() || topology.epoch < 0 {
+    let subtopologies = &topology.subtopologies;
+    let ids =
+        BTreeSet::from_iter(subtopologies.iter().map(|subtopology| &subtopology.subtopology_id));
+    if subtopologies.len() > SUBTOPOLOGIES_MAX
+        || ids.len() < subtopologies.len()
+        || topology.epoch < 0
+    {
         return Err(invalid(format!(
             "A topology needs an epoch, and has at most {SUBTOPOLOGIES_MAX} subtopologies with different ids."
         )));
@@ -85,30 +92,33 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
     if topology.topics().count() > TOPICS_MAX {
         return Err(invalid(format!("A topology lists at most {TOPICS_MAX} topics.")));
     }
-    for part in parts {
-        let mut names = sources(part)
-            .chain(&part.repartition_sink_topics)
-            .chain(internal(part).map(|topic| &topic.name));
+    for subtopology in subtopologies {
+        let mut names = sources(subtopology)
+            .chain(&subtopology.repartition_sink_topics)
+            .chain(internal(subtopology).map(|topic| &topic.name));
         let is_in = |indexes: &[i16], len: usize| {
             indexes.iter().all(|index| usize::try_from(*index).is_ok_and(|index| index < len))
         };
-        let mut groups = part.copartition_groups.iter();
-        if !part.source_topic_regex.is_empty() {
+        let mut groups = subtopology.copartition_groups.iter();
+        if !subtopology.source_topic_regex.is_empty() {
             let why = "Regular expressions for source topics are not supported.";
             return Err(ApiError::new(ErrorCode::InvalidRequest, why));
         } else if let Some(name) =
             names.find(|name| TopicName::new(name).ok().is_none_or(|name| name.is_internal()))
         {
             return Err(invalid(format!("A topology cannot use the topic {:?}.", name.as_str())));
-        } else if sources(part).next().is_none()
-            || part.state_changelog_topics.iter().any(|topic| topic.partitions != 0)
+        } else if sources(subtopology).next().is_none()
+            || subtopology.state_changelog_topics.iter().any(|topic| topic.partitions != 0)
         {
             return Err(invalid(
                 "A subtopology needs a source, and must not set the partitions of its changelogs.",
             ));
         } else if !groups.all(|group| {
-            is_in(&group.source_topics, part.source_topics.len())
-                && is_in(&group.repartition_source_topics, part.repartition_source_topics.len())
+            is_in(&group.source_topics, subtopology.source_topics.len())
+                && is_in(
+                    &group.repartition_source_topics,
+                    subtopology.repartition_source_topics.len(),
+                )
         }) {
             return Err(invalid(
                 "A copartition group names a source that its subtopology does not have.",
@@ -124,9 +134,9 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
 /// Fails if the partition count of a repartition topic cannot be derived, or if there are too many
 /// tasks or partitions.
 pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
-    let parts = &topology.subtopologies;
-    let layout = count_partitions(parts, image)?;
-    let counts = parts.iter().flat_map(sources).filter_map(|name| layout.counts.get(name));
+    let subtopologies = &topology.subtopologies;
+    let layout = count_partitions(subtopologies, image)?;
+    let counts = subtopologies.iter().flat_map(sources).filter_map(|name| layout.counts.get(name));
     if counts.map(|count| i64::from(*count)).sum::<i64>() > SOURCE_PARTITIONS_MAX {
         return Err(invalid(format!(
             "A topology reads at most {SOURCE_PARTITIONS_MAX} partitions."
@@ -135,10 +145,10 @@ pub fn lay_out(topology: &Topology, image: &Image) -> Result<Layout, ApiError> {
     Ok(layout)
 }
 
-fn count_partitions(parts: &[Subtopology], image: &Image) -> Result<Layout, ApiError> {
+fn count_partitions(subtopologies: &[Subtopology], image: &Image) -> Result<Layout, ApiError> {
     let mut layout = Layout::default();
     let existing = |name: &StrBytes| image.topic(name).map(|topic| topic.partitions.len() as i32);
-    let external = || parts.iter().flat_map(|part| &part.source_topics);
+    let external = || subtopologies.iter().flat_map(|subtopology| &subtopology.source_topics);
     let absent = Vec::from_iter(
         external().filter(|name| existing(name).is_none()).map(|name| name.as_str()),
     );
@@ -149,19 +159,24 @@ fn count_partitions(parts: &[Subtopology], image: &Image) -> Result<Layout, ApiE
         ));
     }
     layout.counts.extend(external().filter_map(|name| Some((name.clone(), existing(name)?))));
-    layout.derive_repartitions(parts)?;
-    if let Some(why) = parts.iter().find_map(|part| layout.copartition(part).err()) {
+    layout.derive_repartitions(subtopologies)?;
+    if let Some(why) =
+        subtopologies.iter().find_map(|subtopology| layout.copartition(subtopology).err())
+    {
         return Ok(layout.failed(INCORRECTLY_PARTITIONED_TOPICS, &why));
     }
     let external = BTreeSet::from_iter(external());
-    for part in parts {
-        let tasks = layout.widest_source(part).unwrap_or(0);
-        layout
-            .tasks
-            .insert(part.subtopology_id.clone(), (tasks, !part.state_changelog_topics.is_empty()));
+    for subtopology in subtopologies {
+        let tasks = layout.widest_source(subtopology).unwrap_or(0);
+        layout.tasks.insert(
+            subtopology.subtopology_id.clone(),
+            (tasks, !subtopology.state_changelog_topics.is_empty()),
+        );
         // A source may serve as its own changelog.
-        for topic in
-            part.state_changelog_topics.iter().filter(|topic| !external.contains(&topic.name))
+        for topic in subtopology
+            .state_changelog_topics
+            .iter()
+            .filter(|topic| !external.contains(&topic.name))
         {
             layout
                 .counts
@@ -173,18 +188,19 @@ fn count_partitions(parts: &[Subtopology], image: &Image) -> Result<Layout, ApiE
     if layout.tasks.values().map(|(count, _)| i64::from(*count)).sum::<i64>() > TASKS_MAX {
         return Err(invalid(format!("A topology has at most {TASKS_MAX} tasks.")));
     }
-    Ok(find_missing(layout, parts, existing))
+    Ok(find_missing(layout, subtopologies, existing))
 }
 
 /// Compares the internal topics with those that exist.
 fn find_missing(
     mut layout: Layout,
-    parts: &[Subtopology],
+    subtopologies: &[Subtopology],
     existing: impl Fn(&StrBytes) -> Option<i32>,
 ) -> Layout {
-    for topic in
-        BTreeMap::from_iter(parts.iter().flat_map(internal).map(|topic| (&topic.name, topic)))
-            .into_values()
+    for topic in BTreeMap::from_iter(
+        subtopologies.iter().flat_map(internal).map(|topic| (&topic.name, topic)),
+    )
+    .into_values()
     {
         match (existing(&topic.name), layout.counts[&topic.name]) {
             (None, partitions) => layout.missing.push(TopicInfo { partitions, ..topic.clone() }),
@@ -219,8 +235,8 @@ fn first(names: &[&str]) -> String {
 impl Layout {
     /// Returns each task, and whether it has a state.
     pub(super) fn all_tasks(&self) -> BTreeMap<super::Task, bool> {
-        let parts = self.tasks.iter();
-        parts
+        let subtopologies = self.tasks.iter();
+        subtopologies
             .flat_map(|(id, (count, has_state))| {
                 (0..*count).map(move |index| ((id.clone(), index), *has_state))
             })
@@ -235,35 +251,36 @@ impl Layout {
         }
     }
 
-    fn widest_source(&self, part: &Subtopology) -> Option<i32> {
-        sources(part).filter_map(|name| self.counts.get(name)).max().copied()
+    fn widest_source(&self, subtopology: &Subtopology) -> Option<i32> {
+        sources(subtopology).filter_map(|name| self.counts.get(name)).max().copied()
     }
 
     /// Gives each repartition topic its own count, or else that of the widest source of a
     /// subtopology that writes to it.
-    fn derive_repartitions(&mut self, parts: &[Subtopology]) -> Result<(), ApiError> {
-        let all = || parts.iter().flat_map(|part| &part.repartition_source_topics);
+    fn derive_repartitions(&mut self, subtopologies: &[Subtopology]) -> Result<(), ApiError> {
+        let all =
+            || subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         self.counts.extend(
             all()
                 .filter(|topic| topic.partitions > 0)
                 .map(|topic| (topic.name.clone(), topic.partitions)),
         );
         let mut readers = BTreeMap::<_, Vec<usize>>::new();
-        for (at, part) in parts.iter().enumerate() {
-            for name in sources(part) {
+        for (at, subtopology) in subtopologies.iter().enumerate() {
+            for name in sources(subtopology) {
                 readers.entry(name).or_default().push(at);
             }
         }
         // Each iteration visits the subtopologies whose first source became known in the previous
         // one.
         let mut ready = BTreeSet::from_iter(
-            (0..parts.len()).filter(|at| self.widest_source(&parts[*at]).is_some()),
+            (0..subtopologies.len()).filter(|at| self.widest_source(&subtopologies[*at]).is_some()),
         );
         let mut reached = ready.clone();
         while !ready.is_empty() {
-            for part in std::mem::take(&mut ready).into_iter().map(|at| &parts[at]) {
-                let count = self.widest_source(part).unwrap_or(0);
-                for name in &part.repartition_sink_topics {
+            for subtopology in std::mem::take(&mut ready).into_iter().map(|at| &subtopologies[at]) {
+                let count = self.widest_source(subtopology).unwrap_or(0);
+                for name in &subtopology.repartition_sink_topics {
                     let Some(readers) = readers.remove(name) else { continue };
                     self.counts.entry(name.clone()).or_insert(count);
                     ready.extend(readers.into_iter().filter(|at| reached.insert(*at)));
@@ -276,14 +293,14 @@ impl Layout {
     }
 
     /// Gives the repartition topics of each copartition group the count of its other topics.
-    fn copartition(&mut self, part: &Subtopology) -> Result<(), String> {
-        for group in &part.copartition_groups {
+    fn copartition(&mut self, subtopology: &Subtopology) -> Result<(), String> {
+        for group in &subtopology.copartition_groups {
             let external = group
                 .source_topics
                 .iter()
-                .filter_map(|index| part.source_topics.get(usize::try_from(*index).ok()?));
+                .filter_map(|index| subtopology.source_topics.get(usize::try_from(*index).ok()?));
             let inner = group.repartition_source_topics.iter().filter_map(|index| {
-                part.repartition_source_topics.get(usize::try_from(*index).ok()?)
+                subtopology.repartition_source_topics.get(usize::try_from(*index).ok()?)
             });
             let fixed = Vec::from_iter(external.chain(
                 inner.clone().filter(|topic| topic.partitions > 0).map(|topic| &topic.name),

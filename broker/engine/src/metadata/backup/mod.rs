@@ -18,7 +18,7 @@ use crate::machine::fields::Encoded;
 const MAGIC: &[u8] = b"SWB1";
 const VERSION: u8 = 0;
 
-/// The position of the bytes that the checksum covers. It precedes them.
+/// The position of the first byte that the checksum covers, right after the checksum.
 const CHECKED_FROM: usize = 8;
 
 /// The content of a backup. An [empty](BackupKind::Empty) one has the default.

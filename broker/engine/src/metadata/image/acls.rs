@@ -141,11 +141,11 @@ impl Acls {
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         for (pattern, entries) in self.iter() {
-            let row = |entry: &AclEntry| {
+            let to_record = |entry: &AclEntry| {
                 AclRecord { pattern: pattern.clone(), entry: entry.clone(), is_present: true }
                     .into()
             };
-            records.extend(entries.iter().map(row));
+            records.extend(entries.iter().map(to_record));
         }
     }
 }

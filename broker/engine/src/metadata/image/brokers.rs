@@ -28,9 +28,9 @@ impl Brokers {
     /// before a restart are no longer valid (KIP-903). The leader checks the ISR changes that it
     /// proposes, and the controller checks the replicas that join the ISR (KIP-497).
     ///
-    /// A broker that is full or unreachable passes only if its replica `is_needed`: it is one of an
-    /// internal topic, so that groups can drain the backlog, or the ISR would be too small without
-    /// it.
+    /// A broker that is full or unreachable passes only if its replica `is_needed`: it belongs to
+    /// an internal topic, so that groups can drain the backlog, or the ISR would be too small
+    /// without it.
     pub fn check_in_sync(
         &self,
         id: NodeId,

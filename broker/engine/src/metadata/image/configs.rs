@@ -118,12 +118,12 @@ impl Configs {
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         for (resource, values) in self.iter() {
-            let rows = values.iter().map(|(key, value)| ConfigRecord {
+            let config_records = values.iter().map(|(key, value)| ConfigRecord {
                 resource: resource.clone(),
                 key: key.clone(),
                 value: Some(value.clone()),
             });
-            records.extend(rows.map(Record::from));
+            records.extend(config_records.map(Record::from));
         }
     }
 }

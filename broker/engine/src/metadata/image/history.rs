@@ -39,8 +39,8 @@ pub struct History {
 pub struct TrashState {
     /// The principal that has deleted the topic.
     pub deleted_by: Arc<str>,
-    /// The true time of the deletion, if a clock that was behind has dated it. After a restore from
-    /// a backup, it is [`TimestampMs::NONE`] until a broker has dated it again.
+    /// The true time of the deletion, if its timestamp came from a clock that was behind. After a
+    /// restore from a backup, it is [`TimestampMs::NONE`] until a broker sets a new one.
     pub redated: Option<TimestampMs>,
     /// The brokers that have dropped their replicas.
     pub dropped: Vec<NodeId>,

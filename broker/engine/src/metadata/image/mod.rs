@@ -274,7 +274,8 @@ impl Features {
     }
 
     fn list(&self, records: &mut Vec<Record>) {
-        let rows = self.iter().map(|(name, level)| FeatureRecord { name: name.clone(), level });
-        records.extend(rows.map(Record::from));
+        let feature_records =
+            self.iter().map(|(name, level)| FeatureRecord { name: name.clone(), level });
+        records.extend(feature_records.map(Record::from));
     }
 }

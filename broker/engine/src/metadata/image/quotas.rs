@@ -182,18 +182,18 @@ impl Quotas {
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         for (entity, values) in self.iter() {
-            let row = |(key, quota): (&QuotaKey, &Quota)| {
+            let to_record = |(key, quota): (&QuotaKey, &Quota)| {
                 QuotaRecord { entity: entity.clone(), key: *key, quota: Some(*quota) }.into()
             };
-            records.extend(values.iter().map(row));
+            records.extend(values.iter().map(to_record));
         }
     }
 }
 
 /// Counts the partitions of the topics with a prefix, without internal topics.
 fn scan(topics: &Topics, prefix: &str) -> usize {
-    let sharing = topics.iter_from(prefix).take_while(|topic| topic.name.starts_with(prefix));
-    sharing.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
+    let matching = topics.iter_from(prefix).take_while(|topic| topic.name.starts_with(prefix));
+    matching.filter(|topic| !topic.name.is_internal()).map(|topic| topic.partitions.len()).sum()
 }
 
 #[cfg(test)]

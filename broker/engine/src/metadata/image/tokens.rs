@@ -65,9 +65,9 @@ impl Tokens {
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
-        let row = |(id, token): (&Arc<str>, &Arc<DelegationToken>)| {
+        let to_record = |(id, token): (&Arc<str>, &Arc<DelegationToken>)| {
             DelegationTokenRecord { id: id.clone(), token: Some((**token).clone()) }.into()
         };
-        records.extend(self.iter().map(row));
+        records.extend(self.iter().map(to_record));
     }
 }

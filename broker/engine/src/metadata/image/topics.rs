@@ -222,8 +222,9 @@ impl Topic {
     /// Returns the replication factor of the first partition, without replicas that are being
     /// removed.
     pub fn replication_factor(&self) -> usize {
-        let lasting = |one: &Arc<Partition>| one.replicas.len() - one.reassignment.removing.len();
-        self.partitions.first().map_or(0, lasting)
+        let target_replica_count =
+            |one: &Arc<Partition>| one.replicas.len() - one.reassignment.removing.len();
+        self.partitions.first().map_or(0, target_replica_count)
     }
 
     fn partition_mut(&mut self, partition: PartitionIndex) -> &mut Partition {
@@ -233,8 +234,9 @@ impl Topic {
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         records.push(TopicRecord { id: self.id, name: self.name.clone() }.into());
-        let rows = self.numbered().map(|(index, partition)| partition.record(self.id, index));
-        records.extend(rows.map(Record::from));
+        let partition_records =
+            self.numbered().map(|(index, partition)| partition.record(self.id, index));
+        records.extend(partition_records.map(Record::from));
         for (index, partition) in self.numbered() {
             if partition.successor.is_some() {
                 records.push(Record::Handover(HandoverRecord {

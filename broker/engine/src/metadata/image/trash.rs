@@ -200,10 +200,10 @@ impl Trash {
     }
 
     pub(super) fn list_restored(&self, records: &mut Vec<Record>) {
-        let row = |(id, restored): (TopicId, &Restored)| {
+        let to_record = |(id, restored): (TopicId, &Restored)| {
             RestoredTopicRecord { id, restored: restored.clone() }.into()
         };
-        records.extend(self.all_restored().map(row));
+        records.extend(self.all_restored().map(to_record));
         for (&id, history) in self.histories.iter() {
             records.push(TrashStateRecord { id, state: history.state.clone() }.into());
             for (&(_, epoch), marker) in history.markers.iter() {

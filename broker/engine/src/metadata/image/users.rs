@@ -65,12 +65,13 @@ impl Users {
         for (user, credentials) in self.iter() {
             let mut oldest_first = Vec::from_iter(credentials.iter());
             oldest_first.sort_by_key(|(hash, _)| self.newest.get(user) == Some(*hash));
-            let rows = oldest_first.into_iter().map(|(hash, credential)| ScramCredentialRecord {
-                user: user.clone(),
-                hash: *hash,
-                credential: Some((**credential).clone()),
-            });
-            records.extend(rows.map(Record::from));
+            let credential_records =
+                oldest_first.into_iter().map(|(hash, credential)| ScramCredentialRecord {
+                    user: user.clone(),
+                    hash: *hash,
+                    credential: Some((**credential).clone()),
+                });
+            records.extend(credential_records.map(Record::from));
         }
     }
 }

@@ -139,12 +139,12 @@ fn retention_counts_each_record_once_and_waits_for_the_listing() {
         offload(&mut partition, before);
         assert_eq!(partition.size_bytes(), counted * BATCH_BYTES, "from {before}");
     }
-    let mut broker = tiered();
-    broker.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
+    let mut context = tiered();
+    context.policy.retention_bytes = Some(5 * BATCH_BYTES as i64);
     lead(&mut partition, 2, &remote);
-    assert_eq!(partition.deletable(DeletionReason::Size, &broker), Ok(Offset(0)));
+    assert_eq!(partition.deletable(DeletionReason::Size, &context), Ok(Offset(0)));
     list(&mut partition, LeaderEpoch(2), remote.end(), remote_segments);
-    assert_eq!(partition.deletable(DeletionReason::Size, &broker), Ok(Offset(2)));
+    assert_eq!(partition.deletable(DeletionReason::Size, &context), Ok(Offset(2)));
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn a_leader_that_has_missed_an_epoch_continues_the_remote_log() {
     assert_eq!([offsets.start, offsets.local_start, offsets.end], [0, 10, 10].map(Offset));
 }
 
-/// Returns the leader of a compacted log whose first copy counts.
+/// Returns the leader of a compacted log whose first full copy is committed.
 fn copied(records: i64) -> (Partition<Woken>, RemoteSegment, RemoteLog) {
     let mut partition = synced(records);
     partition.plan_full_copy();

@@ -19,7 +19,7 @@ pub struct Batch {
     pub offsets: Range<i64>,
     /// False if it has a transaction marker, or records of an aborted transaction that the group
     /// must not see.
-    pub is_delivered: bool,
+    pub is_deliverable: bool,
     /// Its records, if the window [needs them](Window::needs_records_from), or if it has gaps.
     pub records: Option<Vec<RecordMetadata>>,
     /// The offset before which `records` omits them. From there on, a missing record is one that
@@ -153,7 +153,7 @@ impl Window {
     /// Acquires records from the batches that were read at offset `from`.
     pub fn acquire(
         &mut self,
-        demand: &AcquireRequest,
+        request: &AcquireRequest,
         (now, date): (Instant, Option<TimestampMs>),
         from: i64,
         batches: &[Batch],
@@ -164,7 +164,7 @@ impl Window {
         if from > self.unread() {
             return acquired;
         }
-        let mut left = demand.records;
+        let mut left = request.records;
         for batch in batches {
             if left <= 0 || self.held >= self.settings.locks_max {
                 return acquired;
@@ -182,7 +182,8 @@ impl Window {
             for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
                 let most = left.min(self.settings.locks_max - self.held);
                 let chunk_len = self.chunk_len(range.end - range.start, count);
-                let must_wait = demand.has_others && self.is_last_delivery(count.saturating_add(1));
+                let must_wait =
+                    request.has_others && self.is_last_delivery(count.saturating_add(1));
                 if most <= 0 || must_wait || (chunk_len.is_some() && !acquired.is_empty()) {
                     return acquired;
                 }
@@ -191,7 +192,7 @@ impl Window {
                 let count = count.saturating_add(1);
                 let until = now.after(self.settings.lock);
                 left -= self.change(offsets.clone(), |_, _| {
-                    Some(Slot::Held(count, Arc::clone(&demand.member), until))
+                    Some(Slot::Held(count, Arc::clone(&request.member), until))
                 });
                 match acquired.last_mut() {
                     Some(last) if last.offsets.end == offsets.start && last.count == count => {
@@ -211,7 +212,7 @@ impl Window {
     }
 
     fn knows_part_of(&self, batch: &Batch) -> bool {
-        batch.is_delivered && self.unread() > batch.offsets.start
+        batch.is_deliverable && self.unread() > batch.offsets.start
     }
 
     /// Starts tracking a batch, and the gap between `from` and the batch. Returns `false` if the
@@ -228,7 +229,7 @@ impl Window {
         {
             return false;
         }
-        self.skip(from..if batch.is_delivered { start } else { end });
+        self.skip(from..if batch.is_deliverable { start } else { end });
         self.extend_to(end);
         if self.waiting.is_none() {
             self.skip_compacted(batch);
@@ -256,7 +257,7 @@ impl Window {
     /// Archives the offsets inside a batch whose records compaction has removed. A member that
     /// crashes never reports them as gaps, so they would otherwise become dead letters.
     fn skip_compacted(&mut self, batch: &Batch) {
-        let Some(records) = batch.records.as_ref().filter(|_| batch.is_delivered) else { return };
+        let Some(records) = batch.records.as_ref().filter(|_| batch.is_deliverable) else { return };
         let mut next = batch.records_from.max(batch.offsets.start);
         for offset in records.iter().map(|record| record.offset).chain([batch.offsets.end]) {
             if next < offset {

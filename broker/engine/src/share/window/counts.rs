@@ -21,7 +21,7 @@ pub struct RecordCounts {
     pub waiting: i64,
     /// The records that wait for an earlier one with their key.
     pub blocked: i64,
-    /// The limit that keeps the window from taking more records.
+    /// The limit that keeps the window from reading more records.
     pub limit: Option<String>,
 }
 

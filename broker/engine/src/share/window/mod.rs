@@ -214,9 +214,9 @@ impl Window {
         self.is_memory_limited = is_memory_limited;
     }
 
-    /// Returns whether a window that is loaded later would do the same: everything is stored, and
-    /// no backoff or dead letter is pending.
-    pub fn is_settled(&self) -> bool {
+    /// Returns whether a window that is loaded later would behave the same: everything is stored,
+    /// and no backoff or dead letter is pending.
+    pub fn is_evictable(&self) -> bool {
         let has_backoff = !self.settings.backoff.is_zero();
         let is_pending = |(_, slot): (_, &Slot)| {
             slot.is_held()
@@ -377,11 +377,11 @@ impl Window {
         records
     }
 
-    /// Advances the first offset to read past `shown`, and past the finished records that follow
+    /// Advances the first offset to read past `read_end`, and past the finished records that follow
     /// it.
-    fn advance_known(&mut self, shown: i64) {
+    fn advance_known(&mut self, read_end: i64) {
         if let Some(waiting) = &mut self.waiting {
-            let next = self.slots.within(waiting.known.max(shown)..i64::MAX).next();
+            let next = self.slots.within(waiting.known.max(read_end)..i64::MAX).next();
             waiting.known = next.map_or(self.end, |(range, _)| range.start);
         }
     }

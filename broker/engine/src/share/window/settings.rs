@@ -61,7 +61,7 @@ impl Default for QueueSettings {
 
 impl QueueSettings {
     /// Returns whether the window needs the keys, times or headers of records. Otherwise, no batch
-    /// is opened.
+    /// is decoded.
     pub fn reads_records(&self) -> bool {
         self.delay_ms > 0
             || self.time_header.is_some()

@@ -52,7 +52,7 @@ impl Queue {
         };
         let batch = |start| Batch {
             offsets: start..start + 10,
-            is_delivered: true,
+            is_deliverable: true,
             records: Some((start..start + 10).map(metadata).collect()),
             records_from: start,
         };
@@ -121,19 +121,19 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
     let settings =
         QueueSettings { has_key_order: true, waiting_max: 10, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = AcquireRequest { member: "a".into(), records: 5, has_others: false };
-    let mut fetch = |shown: Range<i64>| {
+    let request = AcquireRequest { member: "a".into(), records: 5, has_others: false };
+    let mut fetch = |read: Range<i64>| {
         let metadata =
             |offset| RecordMetadata { offset, timestamp: 0, deliver_at: None, key: None };
-        let offsets = 0..shown.end;
+        let offsets = 0..read.end;
         let batch = Batch {
             offsets,
-            is_delivered: true,
-            records_from: shown.start,
-            records: Some(shown.map(metadata).collect()),
+            is_deliverable: true,
+            records_from: read.start,
+            records: Some(read.map(metadata).collect()),
         };
         let from = window.wanted().expect("it has a record to deliver");
-        window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), from, &[batch])
+        window.acquire(&request, (Instant::default(), Some(TimestampMs(0))), from, &[batch])
     };
     assert_eq!(fetch(0..10), [Acquired { offsets: 0..5, count: 1 }]);
     assert_eq!(fetch(10..20), [Acquired { offsets: 5..10, count: 1 }]);
@@ -146,14 +146,14 @@ fn a_full_window_delivers_the_part_of_a_batch_that_it_knows() {
 fn a_window_skips_compacted_records_but_not_omitted_ones() {
     let settings = QueueSettings { has_key_order: true, ..QueueSettings::default() };
     let mut window = Window::load(settings, Instant::default(), (0, true), &[]);
-    let demand = AcquireRequest { member: "a".into(), records: 10, has_others: false };
+    let request = AcquireRequest { member: "a".into(), records: 10, has_others: false };
     let mut fetch = |records_from| {
         let metadata =
             |offset| RecordMetadata { offset, timestamp: 0, deliver_at: None, key: None };
         let records = Some((5..10).map(metadata).collect());
-        let batch = Batch { offsets: 0..10, is_delivered: true, records, records_from };
+        let batch = Batch { offsets: 0..10, is_deliverable: true, records, records_from };
         let acquired =
-            window.acquire(&demand, (Instant::default(), Some(TimestampMs(0))), 0, &[batch]);
+            window.acquire(&request, (Instant::default(), Some(TimestampMs(0))), 0, &[batch]);
         (acquired, window.needs_records_from())
     };
     assert_eq!(fetch(5), (Vec::new(), Some(0)));

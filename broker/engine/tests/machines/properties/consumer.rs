@@ -20,7 +20,7 @@ use sapwood_engine::group::*;
 use sapwood_engine::machine::Ticket;
 use sapwood_engine::metadata::{Image, Topic};
 
-use super::{Step, Subject, TestHost, Violation, hold, replayed};
+use super::{Step, Subject, TestHost, Violation, check_all_properties, replayed};
 use crate::topics;
 
 /// The coordinator, with limits low enough for a short run to reach them.
@@ -59,16 +59,16 @@ const GROUP: &str = "g";
 
 /// A client's next action, encoded in small numbers.
 #[derive(Clone, Copy, Debug)]
-struct Move {
+struct Action {
     wait: u8,
     kind: u8,
     client: u8,
     variant: u8,
 }
 
-fn moves() -> impl Strategy<Value = Vec<Move>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let one = (0u8..12, 0u8..24, 0..CLIENTS, any::<u8>());
-    let one = one.prop_map(|(wait, kind, client, variant)| Move { wait, kind, client, variant });
+    let one = one.prop_map(|(wait, kind, client, variant)| Action { wait, kind, client, variant });
     proptest::collection::vec(one, 1..90)
 }
 
@@ -86,7 +86,7 @@ struct Client {
     /// The number of starts. Each start gets a new member id.
     starts: u8,
     /// True if a member that uses the classic protocol was told to rejoin.
-    joins_again: bool,
+    must_rejoin: bool,
 }
 
 impl Client {
@@ -119,11 +119,11 @@ impl Run {
         }
     }
 
-    fn play(&mut self, plan: &[Move]) -> Result<(), Violation> {
-        plan.iter().try_for_each(|of| self.go(*of))
+    fn play(&mut self, plan: &[Action]) -> Result<(), Violation> {
+        plan.iter().try_for_each(|action| self.perform(*action))
     }
 
-    fn go(&mut self, Move { wait, kind, client, variant }: Move) -> Result<(), Violation> {
+    fn perform(&mut self, Action { wait, kind, client, variant }: Action) -> Result<(), Violation> {
         let wait = Duration::from_millis(u64::from(wait).pow(4) * 2);
         match kind {
             0..=17 if client == CLASSIC => self.send_classic(client, variant, wait),
@@ -131,7 +131,7 @@ impl Run {
             18 => self.leave(client, variant, wait),
             19 => self.change_topics(variant),
             21 => self.commit(client, wait),
-            20 => self.host.forget(),
+            20 => self.host.restart(),
             _ => self.host.wait(wait),
         }
     }
@@ -199,7 +199,7 @@ impl Run {
     }
 
     /// The topics that match the pattern in this image.
-    fn found(image: &Image) -> PatternMatch {
+    fn matches(image: &Image) -> PatternMatch {
         (PATTERN.into(), image.topics().iter().map(|topic| topic.name.clone()).collect())
     }
 
@@ -245,7 +245,7 @@ impl Run {
             rebalance_timeout: is_full_request.then_some(Duration::from_secs(20)),
             topics: is_full_request.then(topics),
             pattern,
-            matched: has_pattern.then(|| Self::found(image)),
+            matched: has_pattern.then(|| Self::matches(image)),
             assignor: ["uniform", "range"].get(usize::from(variant % 7)).map(|name| (*name).into()),
             owned: reads,
             session_timeout: Duration::from_secs(30),
@@ -257,8 +257,8 @@ impl Run {
         if let Ok(response) = &reply
             && response.stale_pattern.is_some()
         {
-            let found = Some(Self::found(&request.image));
-            let again = ConsumerHeartbeat { epoch: response.epoch, matched: found, ..request };
+            let matches = Some(Self::matches(&request.image));
+            let again = ConsumerHeartbeat { epoch: response.epoch, matched: matches, ..request };
             let assigned = response.assigned.clone();
             reply = self.call(again, Duration::ZERO)?;
             reply = reply.map(|reply| ConsumerHeartbeatReply {
@@ -290,7 +290,7 @@ impl Run {
         if is_alone && known.epoch == 0 {
             return Ok(());
         }
-        if known.epoch > 0 && !known.joins_again {
+        if known.epoch > 0 && !known.must_rejoin {
             let group = GROUP.into();
             let member_id = known.id(client);
             let generation = Generation(known.epoch);
@@ -355,7 +355,7 @@ impl Run {
         let everything = self.image.topics().iter().flat_map(partitions).collect();
         let everything = embedded::Assignment { partitions: everything, user_data: None };
         let leads = joined.leader == joined.member_id;
-        let share = (joined.member_id.clone(), everything.encode());
+        let assignment = (joined.member_id.clone(), everything.encode());
         let sync = SyncGroup {
             group: GROUP.into(),
             generation: joined.generation,
@@ -363,25 +363,26 @@ impl Run {
             instance_id: None,
             protocol_type: None,
             protocol: None,
-            assignments: leads.then_some(share).into_iter().collect(),
+            assignments: leads.then_some(assignment).into_iter().collect(),
             image: Arc::clone(&self.image),
         };
         self.clients.get_mut(&client).expect("the client exists").epoch = joined.generation.0;
-        let Reply::SyncGroup(share) = self.exchange(sync.into(), Duration::ZERO)? else {
+        let Reply::SyncGroup(reply) = self.exchange(sync.into(), Duration::ZERO)? else {
             return Err("a sync got another kind of reply".into());
         };
-        if !share.error.is_none() {
-            return self.handle_error(client, share.error);
+        if !reply.error.is_none() {
+            return self.handle_error(client, reply.error);
         }
-        let share = embedded::Assignment::decode(&share.assignment).expect("a consumer assignment");
-        let place = |one: &TopicPartition| {
+        let assignment =
+            embedded::Assignment::decode(&reply.assignment).expect("a consumer assignment");
+        let resolve = |one: &TopicPartition| {
             (self.image.topic(&one.topic).expect("the assigned topic exists").id, one.partition)
         };
-        let share: PartitionSet = share.partitions.iter().map(place).collect();
+        let assignment: PartitionSet = assignment.partitions.iter().map(resolve).collect();
         let known = self.clients.get_mut(&client).expect("the client exists");
         // A cooperative member that has revoked partitions must rejoin.
-        known.joins_again = !known.reads.is_subset(&share);
-        (known.reads, known.assigned) = (share.clone(), share);
+        known.must_rejoin = !known.reads.is_subset(&assignment);
+        (known.reads, known.assigned) = (assignment.clone(), assignment);
         self.check()
     }
 
@@ -389,7 +390,7 @@ impl Run {
         let known = self.clients.get_mut(&client).expect("the client exists");
         match error {
             ErrorCode::None => {}
-            ErrorCode::RebalanceInProgress => known.joins_again = true,
+            ErrorCode::RebalanceInProgress => known.must_rejoin = true,
             _ => *known = Client { starts: known.starts.wrapping_add(1), ..Client::default() },
         }
         self.check()
@@ -400,9 +401,9 @@ impl Run {
         let id = known.id(client);
         let starts = known.starts.wrapping_add(1);
         // Some clients stop without leaving the group.
-        let says_so = known.epoch > 0 && !variant.is_multiple_of(3);
+        let sends_leave = known.epoch > 0 && !variant.is_multiple_of(3);
         *known = Client { starts, ..Client::default() };
-        if !says_so {
+        if !sends_leave {
             return Ok(());
         }
         let request = ConsumerHeartbeat {
@@ -470,9 +471,9 @@ impl Run {
         for (client, known) in &self.clients {
             let is_in =
                 self.group().is_some_and(|group| group.members.contains_key(&known.id(*client)));
-            for place in known.reads.iter().filter(|_| is_in && known.epoch > 0) {
-                if let Some(other) = taken.insert(*place, client) {
-                    return Err(format!("{place:?} is read by {other} and {client}"));
+            for partition in known.reads.iter().filter(|_| is_in && known.epoch > 0) {
+                if let Some(other) = taken.insert(*partition, client) {
+                    return Err(format!("{partition:?} is read by {other} and {client}"));
                 }
             }
         }
@@ -514,7 +515,7 @@ fn the_generated_plans_cover_every_error() {
     let mut seen = BTreeSet::new();
     for _ in 0..200 {
         let mut run = Run::begin();
-        let plan = moves().new_tree(&mut runner).expect("a plan").current();
+        let plan = actions().new_tree(&mut runner).expect("a plan").current();
         run.play(&plan).expect("the properties hold");
         for (_, output) in &run.host.outputs {
             match &output.reply {
@@ -546,22 +547,22 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_partition_is_read_by_two_members(plan in moves()) {
+    fn no_partition_is_read_by_two_members(plan in actions()) {
         Run::begin().play(&plan).map_err(TestCaseError::fail)?;
     }
 
     #[test]
-    fn each_partition_has_one_reader_once_the_group_settles(plan in moves()) {
+    fn each_partition_has_one_reader_once_the_group_settles(plan in actions()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
         // Members that have died are evicted meanwhile.
         for round in 0..25 {
             for client in 0..4 {
-                let send_consumer = if client == CLASSIC { Run::send_classic } else { Run::send_consumer };
+                let send = if client == CLASSIC { Run::send_classic } else { Run::send_consumer };
                 // Some replies are still lost in the first rounds, and the group must settle
                 // without the help of any other event.
                 let variant = if round < 10 && (round + client) % 3 == 0 { 11 } else { 1 };
-                send_consumer(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
+                send(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
             }
         }
         let group = run.group().expect("the group has members");
@@ -574,14 +575,14 @@ proptest! {
     }
 
     #[test]
-    fn the_coordinator_has_the_four_properties(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in actions()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
-        hold(&Groups, &run.steps).map_err(TestCaseError::fail)?;
+        check_all_properties(&Groups, &run.steps).map_err(TestCaseError::fail)?;
     }
 
     #[test]
-    fn a_compacted_log_restores_the_same_state(plan in moves()) {
+    fn a_compacted_log_restores_the_same_state(plan in actions()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
         let log = &run.host.log;

@@ -13,7 +13,7 @@ use sapwood_engine::metadata::backup::Backup;
 use sapwood_engine::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, framing};
 use uuid::Uuid;
 
-use super::{Step, Subject, TestHost, hold, run_steps};
+use super::{Step, Subject, TestHost, check_all_properties, run_steps};
 
 /// The controller with short sessions, starting with an empty cluster.
 struct Controllers;
@@ -149,7 +149,7 @@ fn steps() -> impl Strategy<Value = Vec<Step<Input>>> {
 proptest! {
     #[test]
     fn the_controller_has_the_four_properties(steps in steps()) {
-        prop_assert_eq!(hold(&Controllers, &steps), Ok(()));
+        prop_assert_eq!(check_all_properties(&Controllers, &steps), Ok(()));
     }
 
     #[test]

@@ -17,7 +17,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, To
 use sapwood_engine::group::*;
 use sapwood_engine::machine::{BatchKind, Producer, Release, Ticket};
 
-use super::{Step, Subject, TestHost, Violation, hold, replayed, run_steps};
+use super::{Step, Subject, TestHost, Violation, check_all_properties, replayed, run_steps};
 
 /// The coordinator, with limits low enough for a short run to reach them.
 struct Groups(GroupConfig);
@@ -60,16 +60,16 @@ impl Subject for Groups {
 
 /// A client's next action, encoded in small numbers.
 #[derive(Clone, Copy, Debug)]
-struct Move {
+struct Action {
     wait: u8,
     kind: u8,
     client: u8,
     variant: u8,
 }
 
-fn moves() -> impl Strategy<Value = Vec<Move>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let one = (0u8..10, 0u8..24, 0u8..6, any::<u8>());
-    let one = one.prop_map(|(wait, kind, client, variant)| Move { wait, kind, client, variant });
+    let one = one.prop_map(|(wait, kind, client, variant)| Action { wait, kind, client, variant });
     proptest::collection::vec(one, 1..70)
 }
 
@@ -79,13 +79,13 @@ struct Client {
     id: MemberId,
     generation: Generation,
     /// The members that it must assign partitions to; empty for a follower.
-    followers: Vec<MemberId>,
+    assignees: Vec<MemberId>,
 }
 
 /// The clients of a run. The last two are static members with the same instance id.
 struct Clients {
     tickets: u64,
-    memory: BTreeMap<u8, Client>,
+    states: BTreeMap<u8, Client>,
     /// The transactional producers, each shared by half of the clients.
     producers: [Producer; 2],
 }
@@ -93,7 +93,7 @@ struct Clients {
 impl Default for Clients {
     fn default() -> Self {
         let producers = [7, 8].map(|id| Producer::first(ProducerId(id)));
-        Self { tickets: 0, memory: BTreeMap::new(), producers }
+        Self { tickets: 0, states: BTreeMap::new(), producers }
     }
 }
 
@@ -108,14 +108,14 @@ impl Clients {
         (client >= 4).then(|| InstanceId::from("i"))
     }
 
-    fn step(&mut self, of: Move) -> Step<Input> {
+    fn step(&mut self, action: Action) -> Step<Input> {
         self.tickets += 1;
-        let wait = Duration::from_millis(u64::from(of.wait).pow(3) * 10);
-        Step { wait, input: self.input(of, Ticket(self.tickets)) }
+        let wait = Duration::from_millis(u64::from(action.wait).pow(3) * 10);
+        Step { wait, input: self.input(action, Ticket(self.tickets)) }
     }
 
-    fn input(&mut self, of: Move, ticket: Ticket) -> Input {
-        let Move { kind, client, variant, .. } = of;
+    fn input(&mut self, action: Action, ticket: Ticket) -> Input {
+        let Action { kind, client, variant, .. } = action;
         let group = Self::group(client);
         let request: Request = match kind {
             0..=4 => self.join(client, variant).into(),
@@ -147,11 +147,11 @@ impl Clients {
     }
 
     fn known(&self, client: u8) -> Client {
-        self.memory.get(&client).cloned().unwrap_or_default()
+        self.states.get(&client).cloned().unwrap_or_default()
     }
 
     fn join(&self, client: u8, variant: u8) -> JoinGroup {
-        let forgets = variant.is_multiple_of(5);
+        let omits_member_id = variant.is_multiple_of(5);
         let names = match variant % 3 {
             0 => &["range"][..],
             1 => &["range", "sticky"],
@@ -163,7 +163,7 @@ impl Clients {
             |name: &&str| Protocol { name: (*name).into(), metadata: subscription.clone().into() };
         JoinGroup {
             group: Self::group(client),
-            member_id: if forgets { MemberId::default() } else { self.known(client).id },
+            member_id: if omits_member_id { MemberId::default() } else { self.known(client).id },
             instance_id: Self::instance(client),
             client_id: format!("c{client}").into(),
             client_host: "/127.0.0.1".into(),
@@ -180,7 +180,7 @@ impl Clients {
     }
 
     fn sync(&self, client: u8, variant: u8) -> SyncGroup {
-        let Client { id, generation, followers } = self.known(client);
+        let Client { id, generation, assignees } = self.known(client);
         let size = if variant > 230 { 700 } else { usize::from(variant % 4) };
         SyncGroup {
             group: Self::group(client),
@@ -189,7 +189,7 @@ impl Clients {
             instance_id: Self::instance(client),
             protocol_type: None,
             protocol: None,
-            assignments: followers
+            assignments: assignees
                 .into_iter()
                 .map(|member| (member, Bytes::from(vec![b'x'; size])))
                 .collect(),
@@ -258,10 +258,10 @@ impl Clients {
     fn on_reply(&mut self, client: u8, reply: &Reply) {
         let Reply::JoinGroup(reply) = reply else { return };
         if !reply.member_id.is_empty() {
-            let followers = reply.members.iter().map(|member| member.member_id.clone()).collect();
+            let assignees = reply.members.iter().map(|member| member.member_id.clone()).collect();
             let id = reply.member_id.clone();
             let generation = reply.generation;
-            self.memory.insert(client, Client { id, generation, followers });
+            self.states.insert(client, Client { id, generation, assignees });
         }
     }
 }
@@ -276,15 +276,15 @@ fn topics(variant: u8) -> Vec<FetchTopic> {
 }
 
 /// Plays the plan, and returns the requests that the clients sent.
-fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
+fn run(subject: &Groups, plan: &[Action]) -> Result<Vec<Step<Input>>, Violation> {
     let mut host = TestHost::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
     let mut outputs_seen = 0;
-    for of in plan {
-        let step = clients.step(*of);
-        senders.extend(step.input.ticket().map(|ticket| (ticket, of.client)));
+    for action in plan {
+        let step = clients.step(*action);
+        senders.extend(step.input.ticket().map(|ticket| (ticket, action.client)));
         host.step(&step)?;
         steps.push(step);
         for (_, output) in &host.outputs[outputs_seen..] {
@@ -310,13 +310,14 @@ fn compacted(log: &[Record]) -> Vec<Record> {
         BatchKind::Transaction(producer) => end(at, producer),
         BatchKind::Plain | BatchKind::Marker(..) => Some(Outcome::Commit),
     };
-    let reach = (0..log.len()).find(|at| transaction_outcome(*at).is_none()).unwrap_or(log.len());
+    let first_unstable =
+        (0..log.len()).find(|at| transaction_outcome(*at).is_none()).unwrap_or(log.len());
     let is_marker = |at: usize| matches!(log[at].batch_kind(), BatchKind::Marker(..));
-    let keyed = (0..reach)
+    let keyed = (0..first_unstable)
         .filter(|at| !is_marker(*at) && transaction_outcome(*at) == Some(Outcome::Commit));
     let last: BTreeMap<_, _> = keyed.map(|at| (log[at].encode().key, at)).collect();
     let last: BTreeSet<_> = last.into_values().collect();
-    let is_kept = |at: &usize| *at >= reach || is_marker(*at) || last.contains(at);
+    let is_kept = |at: &usize| *at >= first_unstable || is_marker(*at) || last.contains(at);
     (0..log.len()).filter(is_kept).map(|at| log[at].clone()).collect()
 }
 
@@ -324,14 +325,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_coordinator_has_the_four_properties(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        hold(&subject, &steps).map_err(TestCaseError::fail)?;
+        check_all_properties(&subject, &steps).map_err(TestCaseError::fail)?;
     }
 
     #[test]
-    fn every_request_is_answered_once_or_parked(plan in moves()) {
+    fn every_request_is_answered_once_or_parked(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -347,7 +348,7 @@ proptest! {
 
     /// Every parked request eventually gets a response (KAFKA-7610, 9752, 12890).
     #[test]
-    fn every_parked_request_is_answered_eventually(plan in moves()) {
+    fn every_parked_request_is_answered_eventually(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let mut host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -358,7 +359,7 @@ proptest! {
     }
 
     #[test]
-    fn a_compacted_log_restores_the_same_state(plan in moves()) {
+    fn a_compacted_log_restores_the_same_state(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -371,7 +372,7 @@ proptest! {
     }
 
     #[test]
-    fn every_record_survives_encoding_and_decoding(plan in moves()) {
+    fn every_record_survives_encoding_and_decoding(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         for record in run_steps(&subject, &steps).map_err(TestCaseError::fail)?.log {
@@ -389,7 +390,7 @@ proptest! {
     /// uncommitted records, so a reply that is sent at once must not claim that anything was
     /// stored.
     #[test]
-    fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
+    fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in actions()) {
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         for (release, output) in run_steps(&subject, &steps).map_err(TestCaseError::fail)?.outputs {
@@ -418,7 +419,7 @@ fn the_generated_plans_cover_every_state_and_record_type() {
     let mut runner = TestRunner::deterministic();
     let mut seen = BTreeSet::new();
     for _ in 0..200 {
-        let plan = moves().new_tree(&mut runner).expect("a plan").current();
+        let plan = actions().new_tree(&mut runner).expect("a plan").current();
         let steps = run(&subject, &plan).expect("the properties hold");
         let host = run_steps(&subject, &steps).expect("the properties hold");
         for (_, output) in &host.outputs {

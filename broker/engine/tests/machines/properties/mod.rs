@@ -1,9 +1,9 @@
 //! The four properties of a state machine, as tests for any [`Machine`].
 //!
 //! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs,
-//! usually from a generator, and [`hold`] feeds them to the machine as its host in the broker
-//! would: it delivers each tick on time, and applies each record as soon as it is emitted.
-//! [`sapwood_engine::machine`] defines the properties.
+//! usually from a generator, and [`check_all_properties`] feeds them to the machine as its host in
+//! the broker would: it delivers each tick on time, and applies each record as soon as it is
+//! emitted. [`sapwood_engine::machine`] defines the properties.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -138,7 +138,7 @@ impl<'a, S: Subject> TestHost<'a, S> {
     }
 
     /// Drops the machine with all its soft state, and rebuilds it from the log.
-    pub(crate) fn forget(&mut self) -> Result<(), Violation> {
+    pub(crate) fn restart(&mut self) -> Result<(), Violation> {
         self.machine = replayed(self.subject, &self.log);
         self.subject.check(&self.machine)
     }
@@ -167,7 +167,7 @@ pub(crate) fn run_steps<'a, S: Subject>(
 }
 
 /// Checks all four properties for one run.
-pub(crate) fn hold<S: Subject>(
+pub(crate) fn check_all_properties<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
@@ -234,10 +234,10 @@ pub(crate) fn recovery<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
 ) -> Result<(), Violation> {
-    for cut in [steps.len() / 3, steps.len() / 2, steps.len() * 4 / 5] {
-        let (before, after) = steps.split_at(cut);
+    for restart_at in [steps.len() / 3, steps.len() / 2, steps.len() * 4 / 5] {
+        let (before, after) = steps.split_at(restart_at);
         let mut host = run_steps(subject, before)?;
-        host.forget()?;
+        host.restart()?;
         after.iter().try_for_each(|step| host.step(step))?;
         same_hard_state(&host)?;
     }

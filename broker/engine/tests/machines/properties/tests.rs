@@ -11,7 +11,7 @@ struct Counter {
     bug: Bug,
     hard: u64,
     soft: u64,
-    wants: Option<Instant>,
+    next_tick: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -45,7 +45,7 @@ impl Machine for Counter {
             self.hard += 1;
         }
         if self.bug == Bug::TicksForever {
-            self.wants = Some(now.instant);
+            self.next_tick = Some(now.instant);
         }
         self.soft += input;
         out.record(input);
@@ -62,7 +62,7 @@ impl Machine for Counter {
     }
 
     fn wake_at(&self) -> Option<Instant> {
-        self.wants
+        self.next_tick
     }
 }
 
@@ -92,7 +92,7 @@ impl Subject for Counting {
 
 fn check_properties(bug: Bug) -> Result<(), Violation> {
     let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
-    hold(&Counting(bug), &steps)
+    check_all_properties(&Counting(bug), &steps)
 }
 
 #[test]

@@ -15,7 +15,7 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicP
 use sapwood_engine::machine::{Machine, Release, Ticket};
 use sapwood_engine::txn::*;
 
-use super::{START, Step, Subject, TestHost, Violation, hold, replayed, run_steps};
+use super::{START, Step, Subject, TestHost, Violation, check_all_properties, replayed, run_steps};
 
 /// The coordinator, with limits low enough for a short run to reach them. One of the producer ids
 /// has few epochs left.
@@ -38,8 +38,9 @@ impl Subject for Transactions {
 
     fn fresh(&self) -> Coordinator {
         let mut coordinator = Coordinator::new(self.0.clone());
-        let aged = Producer { id: ProducerId(1_000), epoch: ProducerEpoch(i16::MAX - 6) };
-        let value = Transaction::empty(aged, Duration::from_secs(60), START);
+        let nearly_exhausted =
+            Producer { id: ProducerId(1_000), epoch: ProducerEpoch(i16::MAX - 6) };
+        let value = Transaction::empty(nearly_exhausted, Duration::from_secs(60), START);
         coordinator.apply(&Record { id: "bank".into(), value: Some(value) });
         coordinator
     }
@@ -59,16 +60,16 @@ impl Subject for Transactions {
 
 /// A client's next action, encoded in small numbers.
 #[derive(Clone, Copy, Debug)]
-struct Move {
+struct Action {
     wait: u8,
     kind: u8,
     client: u8,
     variant: u8,
 }
 
-fn moves() -> impl Strategy<Value = Vec<Move>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let one = (0u8..12, 0u8..20, 0u8..4, any::<u8>());
-    let one = one.prop_map(|(wait, kind, client, variant)| Move { wait, kind, client, variant });
+    let one = one.prop_map(|(wait, kind, client, variant)| Action { wait, kind, client, variant });
     proptest::collection::vec(one, 1..70)
 }
 
@@ -95,14 +96,14 @@ fn partitions(variant: u8) -> BTreeSet<TopicPartition> {
 }
 
 impl Clients {
-    fn step(&mut self, of: Move) -> Step<Input> {
+    fn step(&mut self, action: Action) -> Step<Input> {
         self.tickets += 1;
-        let wait = Duration::from_millis(u64::from(of.wait).pow(4));
-        Step { wait, input: self.input(of, Ticket(self.tickets)) }
+        let wait = Duration::from_millis(u64::from(action.wait).pow(4));
+        Step { wait, input: self.input(action, Ticket(self.tickets)) }
     }
 
-    fn input(&mut self, of: Move, ticket: Ticket) -> Input {
-        let Move { kind, client, variant, .. } = of;
+    fn input(&mut self, action: Action, ticket: Ticket) -> Input {
+        let Action { kind, client, variant, .. } = action;
         let id = id(client);
         let known = self.producers.get(&client).copied();
         let producer = known.unwrap_or(NO_PRODUCER);
@@ -137,16 +138,16 @@ impl Clients {
 }
 
 /// Plays the plan, and returns the inputs of the machine.
-fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
+fn run(subject: &Transactions, plan: &[Action]) -> Result<Vec<Step<Input>>, Violation> {
     let mut host = TestHost::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
     let mut steps = Vec::new();
     let mut outputs_seen = 0;
-    for of in plan {
-        let step = clients.step(*of);
+    for action in plan {
+        let step = clients.step(*action);
         if let Input::Request(ticket, _) = &step.input {
-            senders.insert(*ticket, of.client);
+            senders.insert(*ticket, action.client);
         }
         host.step(&step)?;
         steps.push(step);
@@ -180,14 +181,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_coordinator_has_the_four_properties(plan in moves()) {
+    fn the_coordinator_has_the_four_properties(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
-        hold(&subject, &steps).map_err(TestCaseError::fail)?;
+        check_all_properties(&subject, &steps).map_err(TestCaseError::fail)?;
     }
 
     #[test]
-    fn every_request_is_answered_once_in_time(plan in moves()) {
+    fn every_request_is_answered_once_in_time(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let mut host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -212,7 +213,7 @@ proptest! {
 
     /// A new producer fences all earlier ones, and the outcome of a transaction is decided once.
     #[test]
-    fn new_producers_fence_old_ones_and_outcomes_are_final(plan in moves()) {
+    fn new_producers_fence_old_ones_and_outcomes_are_final(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -248,12 +249,12 @@ proptest! {
     /// Two clients with the same transactional id never get the same producer id and epoch:
     /// partitions could not tell them apart.
     #[test]
-    fn no_two_clients_get_the_same_producer_id_and_epoch(plan in moves()) {
+    fn no_two_clients_get_the_same_producer_id_and_epoch(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
-        let sent = plan.iter().zip(&steps).filter_map(|(of, step)| match &step.input {
-            Input::Request(ticket, _) => Some((*ticket, of.client)),
+        let sent = plan.iter().zip(&steps).filter_map(|(action, step)| match &step.input {
+            Input::Request(ticket, _) => Some((*ticket, action.client)),
             Input::Written(..) | Input::Tick | Input::TickWithoutWallClock => None,
         });
         let senders: BTreeMap<Ticket, u8> = sent.collect();
@@ -269,7 +270,7 @@ proptest! {
 
     /// The acknowledgment of an earlier transaction's markers may arrive late.
     #[test]
-    fn a_transaction_completes_only_when_its_own_markers_are_written(plan in moves()) {
+    fn a_transaction_completes_only_when_its_own_markers_are_written(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let mut host = TestHost::new(&subject);
@@ -289,7 +290,7 @@ proptest! {
 
     /// A producer that ends a transaction and gets a new epoch knows the outcome for certain.
     #[test]
-    fn a_transaction_has_the_outcome_that_its_producer_was_told(plan in moves()) {
+    fn a_transaction_has_the_outcome_that_its_producer_was_told(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -311,7 +312,7 @@ proptest! {
     }
 
     #[test]
-    fn a_compacted_log_restores_the_same_state(plan in moves()) {
+    fn a_compacted_log_restores_the_same_state(plan in actions()) {
         let subject = Transactions::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         let host = run_steps(&subject, &steps).map_err(TestCaseError::fail)?;
@@ -332,7 +333,7 @@ fn the_generated_plans_cover_every_state_and_error() {
     let mut runner = TestRunner::deterministic();
     let mut seen = BTreeSet::new();
     for _ in 0..300 {
-        let plan = moves().new_tree(&mut runner).expect("a plan").current();
+        let plan = actions().new_tree(&mut runner).expect("a plan").current();
         let steps = run(&subject, &plan).expect("the properties hold");
         let host = run_steps(&subject, &steps).expect("the properties hold");
         for record in &host.log {

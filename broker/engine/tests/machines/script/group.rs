@@ -54,7 +54,7 @@ struct Scenario {
     /// The client that sent each unanswered request, by the ticket that identifies the request.
     pending: BTreeMap<Ticket, String>,
     tickets: u64,
-    seen: Vec<String>,
+    lines: Vec<String>,
 }
 
 /// A client's state.
@@ -65,7 +65,7 @@ struct Client {
     generation: i32,
     instance: Option<String>,
     /// The settings of its last join. The next join reuses them unless the script overrides them.
-    joins_with: Vec<(String, String)>,
+    join_settings: Vec<(String, String)>,
 }
 
 const EPOCH_MS: i64 = 1_700_000_000_000;
@@ -83,7 +83,7 @@ impl Scenario {
             clients: BTreeMap::new(),
             pending: BTreeMap::new(),
             tickets: 0,
-            seen: Vec::new(),
+            lines: Vec::new(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Scenario {
         self.pending.insert(ticket, who.to_owned());
         self.submit(Input::Request(ticket, request.into()))?;
         if self.pending.contains_key(&ticket) {
-            self.tell(&format!("{who} is parked"));
+            self.emit(&format!("{who} is parked"));
         }
         Ok(())
     }
@@ -104,7 +104,7 @@ impl Scenario {
         let (records, outputs) = out.into_parts();
         for record in records {
             self.coordinator.apply(&record);
-            self.tell(&format!("log: {}", format_record(&record)));
+            self.emit(&format!("log: {}", format_record(&record)));
             self.log.push(record);
         }
         for (release, output) in outputs {
@@ -116,17 +116,17 @@ impl Scenario {
     fn on_output(&mut self, release: Release, output: &Output) -> Result<(), String> {
         let who = self.pending.remove(&output.ticket).ok_or("a ticket was answered twice")?;
         if let Reply::JoinGroup(reply) = &output.reply {
-            self.learn(&who, reply);
+            self.on_join_reply(&who, reply);
         }
         if let Reply::ConsumerHeartbeat(reply) = &output.reply {
-            self.has_heard(&who, reply);
+            self.on_heartbeat_reply(&who, reply);
         }
         let mark = if release == Release::Now { "" } else { " ✓" };
-        self.tell(&format!("{who}: {}{mark}", format_reply(&output.reply)));
+        self.emit(&format!("{who}: {}{mark}", format_reply(&output.reply)));
         Ok(())
     }
 
-    fn learn(&mut self, who: &str, reply: &JoinGroupReply) {
+    fn on_join_reply(&mut self, who: &str, reply: &JoinGroupReply) {
         let client = self.clients.entry(who.to_owned()).or_default();
         if matches!(reply.error, ErrorCode::None | ErrorCode::MemberIdRequired) {
             client.id = reply.member_id.to_string();
@@ -136,8 +136,8 @@ impl Scenario {
         }
     }
 
-    fn tell(&mut self, what: &str) {
-        self.seen.push(format!("{:?} {what}", self.now.instant.0));
+    fn emit(&mut self, what: &str) {
+        self.lines.push(format!("{:?} {what}", self.now.instant.0));
     }
 
     fn wait(&mut self, wait: Duration) -> Result<(), String> {
@@ -166,12 +166,12 @@ impl Scenario {
         let old = std::mem::replace(&mut self.coordinator, fresh);
         for output in old.abandon(ErrorCode::NotCoordinator) {
             let who = self.pending.remove(&output.ticket).unwrap_or_default();
-            self.tell(&format!("{who}: {}", format_reply(&output.reply)));
+            self.emit(&format!("{who}: {}", format_reply(&output.reply)));
         }
         for record in &self.log {
             self.coordinator.apply(record);
         }
-        self.tell(&format!("{} records are replayed", self.log.len()));
+        self.emit(&format!("{} records are replayed", self.log.len()));
     }
 
     /// The state of the client `who`, with the overrides of this command.
@@ -203,9 +203,9 @@ impl Scenario {
         let who = command.word(0)?.to_owned();
         let mut client = self.client(&who, command)?;
         let mut command = command.clone();
-        command.settings.append(&mut client.joins_with);
-        client.joins_with = command.settings.clone();
-        client.joins_with.retain(|(key, _)| !matches!(key.as_str(), "id" | "owned" | "reason"));
+        command.settings.append(&mut client.join_settings);
+        client.join_settings = command.settings.clone();
+        client.join_settings.retain(|(key, _)| !matches!(key.as_str(), "id" | "owned" | "reason"));
         let version: i16 = command.or("version", "3").parse().map_err(|_| "invalid version")?;
         let topics = command.or("topics", "logs").split(',');
         let subscription = subscription(topics, command.or("owned", ""));
@@ -235,11 +235,12 @@ impl Scenario {
     fn sync(&mut self, command: &Command) -> Result<(), String> {
         let who = command.word(0)?.to_owned();
         let client = self.client(&who, command)?;
-        let shares = command.get("assign").into_iter().flat_map(|shares| shares.split(','));
-        let share = |share: &str| {
-            let (member, bytes) = share.split_once(':').unwrap_or((share, ""));
+        let assignments =
+            command.get("assign").into_iter().flat_map(|assignments| assignments.split(','));
+        let assignment = |assignment: &str| {
+            let (member, bytes) = assignment.split_once(':').unwrap_or((assignment, ""));
             let id = self.clients.get(member).map_or(member, |client| client.id.as_str());
-            (MemberId::new(id), consumer::share(bytes))
+            (MemberId::new(id), consumer::encode_assignment(bytes))
         };
         let sync = SyncGroup {
             group: client.group.as_str().into(),
@@ -248,7 +249,7 @@ impl Scenario {
             instance_id: client.instance.as_deref().map(InstanceId::new),
             protocol_type: command.get("type").map(Into::into),
             protocol: command.get("protocol").map(Into::into),
-            assignments: shares.map(share).collect(),
+            assignments: assignments.map(assignment).collect(),
             image: Arc::clone(&self.image),
         };
         self.call(&who, sync)
@@ -319,7 +320,7 @@ impl Scenario {
         self.call("coordinator", EndStaged { producer: producer(command)?, marker, bumps_epoch })
     }
 
-    fn forget(&mut self, command: &Command) -> Result<(), String> {
+    fn delete_offsets(&mut self, command: &Command) -> Result<(), String> {
         let group = command.word(0)?.to_owned();
         let named = command.words.iter().skip(1).filter_map(|name| partition_name(name));
         let topic =
@@ -408,7 +409,7 @@ impl Player for Scenario {
                 topics: None,
                 require_stable: command.word(1).is_ok(),
             })?,
-            "forget" => self.forget(command)?,
+            "forget" => self.delete_offsets(command)?,
             "describe" => self.about_group(command, |group| DescribeGroup { group })?,
             "delete" => self.about_group(command, |group| DeleteGroup { group })?,
             "list" => self.list(command)?,
@@ -422,7 +423,7 @@ impl Player for Scenario {
             "restart" => self.restart(),
             other => return Err(format!("unknown command {other}")),
         }
-        Ok(std::mem::take(&mut self.seen))
+        Ok(std::mem::take(&mut self.lines))
     }
 }
 
@@ -457,12 +458,12 @@ fn partition_name(text: &str) -> Option<(TopicName, PartitionIndex)> {
 /// Encodes a subscription as clients do.
 fn subscription<'a>(topics: impl Iterator<Item = &'a str>, owned: &str) -> Bytes {
     let owned = owned.split(',').filter_map(partition_name);
-    let printed = Subscription {
+    let subscription = Subscription {
         topics: topics.filter_map(|name| TopicName::new(name).ok()).collect(),
         owned: owned.map(|(topic, partition)| TopicPartition { topic, partition }).collect(),
         ..Subscription::default()
     };
-    printed.encode()
+    subscription.encode()
 }
 
 /// Declares a test for each script, named after its file.
@@ -471,7 +472,7 @@ macro_rules! scripts {
         $(
             #[test]
             fn $name() -> Result<(), String> {
-                tell(stringify!($name))
+                run_script(stringify!($name))
             }
         )*
 
@@ -492,7 +493,7 @@ fn scripts_dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/scripts")
 }
 
-fn tell(name: &str) -> Result<(), String> {
+fn run_script(name: &str) -> Result<(), String> {
     let path = scripts_dir().join(name).with_extension("txt");
     super::check(&path, &mut Scenario::new(GroupConfig::default()))
 }

@@ -70,29 +70,29 @@ pub(crate) trait Player {
 pub(crate) fn check(path: &Path, player: &mut impl Player) -> Result<(), String> {
     let expected =
         std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let seen = play(&expected, player).map_err(|error| format!("{}: {error}", path.display()))?;
-    if seen == expected {
+    let actual = play(&expected, player).map_err(|error| format!("{}: {error}", path.display()))?;
+    if actual == expected {
         return Ok(());
     }
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
-        return std::fs::write(path, seen).map_err(|error| error.to_string());
+        return std::fs::write(path, actual).map_err(|error| error.to_string());
     }
-    Err(format!("{} has other results:\n{}", path.display(), difference(&expected, &seen)))
+    Err(format!("{} has other results:\n{}", path.display(), difference(&expected, &actual)))
 }
 
 /// Plays the script, and returns it with the actual results.
 fn play(script: &str, player: &mut impl Player) -> Result<String, String> {
-    let mut seen = String::new();
+    let mut actual = String::new();
     for block in script.split("\n\n") {
         let block = block.trim_matches('\n');
         let commands = block.split("\n---").next().unwrap_or_default();
-        if !seen.is_empty() {
-            seen.push('\n');
+        if !actual.is_empty() {
+            actual.push('\n');
         }
         let mut is_comment_only = true;
         let mut results = Vec::new();
         for line in commands.lines() {
-            writeln!(seen, "{line}").expect("write to a string");
+            writeln!(actual, "{line}").expect("write to a string");
             if line.starts_with('#') {
                 continue;
             }
@@ -102,21 +102,21 @@ fn play(script: &str, player: &mut impl Player) -> Result<String, String> {
             }
         }
         if !is_comment_only {
-            seen.push_str("---\n");
+            actual.push_str("---\n");
             for result in &results {
-                writeln!(seen, "{result}").expect("write to a string");
+                writeln!(actual, "{result}").expect("write to a string");
             }
         }
     }
-    Ok(seen)
+    Ok(actual)
 }
 
-fn difference(expected: &str, seen: &str) -> String {
+fn difference(expected: &str, actual: &str) -> String {
     let mut expected = expected.lines();
-    let mut seen = seen.lines();
+    let mut actual = actual.lines();
     let mut text = String::new();
     loop {
-        match (expected.next(), seen.next()) {
+        match (expected.next(), actual.next()) {
             (None, None) => return text,
             (Some(one), Some(two)) if one == two => writeln!(text, "  {one}"),
             (one, two) => {

@@ -30,7 +30,8 @@ pub(in crate::api) const FIELDS: [&str; 9] = [
     "overrideRuleSet",
 ];
 
-/// Confluent's switches that this registry lacks, each with the value that describes what it does.
+/// Confluent's boolean settings that this registry lacks, each with the value that matches its
+/// behavior.
 pub(in crate::api) const FIXED_FIELDS: [(&str, bool); 2] =
     [("validateFields", false), ("validateRules", true)];
 

@@ -78,7 +78,7 @@ fn find<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
         return Ok(import);
     }
     let context = hinted.map_or(context, Version::context);
-    call.access.pick(
+    call.access.first_permitted(
         text,
         hinted.into_iter().chain(with_same_content(call.catalog.versions_with_id(context, id))),
     )
@@ -93,7 +93,7 @@ fn find_by_guid<'a>(call: &Call<'a>) -> Outcome<&'a Version> {
     let catalog = call.catalog;
     let text = call.request.segment("{guid}");
     let holders = Uuid::try_parse(text).into_iter().flat_map(|guid| catalog.with_guid(guid));
-    call.access.pick(text, with_same_content(holders))
+    call.access.first_permitted(text, with_same_content(holders))
 }
 
 /// Returns the subject versions that have the path's id, as far as the caller may describe them.

@@ -120,7 +120,7 @@ impl<'a> Registration<'a> {
         }
     }
 
-    /// Returns the version that already is this schema, with the id and the number asked for.
+    /// Returns the version that already has this schema, with the id and the number asked for.
     fn known(&self, call: &mut Call<'_>) -> Outcome<Option<&'a Version>> {
         let newest = self.live.last().map(|version| version.subject_version.version);
         let number =

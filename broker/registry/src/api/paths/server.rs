@@ -15,8 +15,8 @@ pub(in crate::api) fn types(_: &mut Call<'_>) -> Outcome {
     reply::json(&[Format::Json, Format::Protobuf, Format::Avro].map(Format::name))
 }
 
-/// Serializers ask for these. After a 404, that of Node.js tries its other URLs, and fails if the
-/// last one is down.
+/// Serializers ask for associations. After a 404, the Node.js serializer tries its other URLs, and
+/// fails if the last one is down.
 pub(in crate::api) fn associations(_: &mut Call<'_>) -> Outcome {
     reply::json(&json!([]))
 }

@@ -1,4 +1,4 @@
-//! A setting has its effect, or is refused.
+//! Tests that each setting either has an effect or is refused.
 
 use serde_json::{Value, json};
 

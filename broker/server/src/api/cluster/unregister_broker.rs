@@ -28,7 +28,7 @@ impl Api for UnregisterBrokerRequest {
                     // If the broker is still running, it registers again and must keep receiving
                     // the metadata log.
                     _ = images.wait_for(|image| image.brokers().get(node).is_some()) => {}
-                    forgotten = broker.node.controller.forget(node) => if let Err(refusal) = forgotten {
+                    forgotten = broker.node.controller.remove_node(node) => if let Err(refusal) = forgotten {
                         tracing::warn!(broker = %node, %refusal, "cannot stop replicating the metadata log to an unregistered broker");
                     },
                 }

@@ -107,7 +107,7 @@ impl DiskSpace {
                 percent_max,
             },
         ];
-        let is_under_pressure = capacities.iter().any(Capacity::is_short);
+        let is_under_pressure = capacities.iter().any(Capacity::is_under_pressure);
         let was_under_pressure = self.is_under_pressure.swap(is_under_pressure, Ordering::Relaxed);
         self.is_nearly_full
             .store(capacities.iter().any(Capacity::is_nearly_full), Ordering::Relaxed);

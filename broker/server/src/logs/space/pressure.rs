@@ -68,7 +68,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         let Some([bytes, _]) = measure() else { continue };
         if !(is_due || has_begun || dir.space.is_nearly_full()) {
             // A leader forgets the pressure of a replica that stops reporting it.
-            if bytes.is_short() {
+            if bytes.is_under_pressure() {
                 report_pressure(partitions, log_dir).await;
             }
             continue;
@@ -84,10 +84,10 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             continue;
         };
         let [bytes, inodes] = deleted_logs.after_erasure(measured);
-        if inodes.is_short() {
+        if inodes.is_under_pressure() {
             free_inodes(partitions, inodes, &deleted_logs).await;
         }
-        if bytes.is_short() {
+        if bytes.is_under_pressure() {
             Box::pin(free_bytes(partitions, log_dir, bytes, &deleted_logs)).await;
         }
     }

@@ -56,9 +56,9 @@ impl Scenario {
             pattern: pattern.map(|text| (!text.is_empty()).then(|| text.into())),
             matched: pattern
                 .filter(|text| !text.is_empty())
-                .map(|text| (text.into(), self.behind(text))),
+                .map(|text| (text.into(), self.matching_topics(text))),
             assignor: command.get("assignor").map(Into::into),
-            owned: field("reads", "").map(places),
+            owned: field("reads", "").map(parse_partitions),
             session_timeout: self.config.consumer_session_timeout,
             assignment_interval: std::time::Duration::from_secs(1),
             image: Arc::clone(&self.image),
@@ -69,13 +69,13 @@ impl Scenario {
     }
 
     /// The topics that match a pattern like `lo.*`.
-    fn behind(&self, pattern: &str) -> BTreeSet<TopicName> {
+    fn matching_topics(&self, pattern: &str) -> BTreeSet<TopicName> {
         let names = self.image.topics().iter().map(|topic| topic.name.clone());
         names.filter(|name| name.starts_with(pattern.trim_end_matches(".*"))).collect()
     }
 
     /// Updates the member's epoch. An error resets the epoch to 0, so that the member rejoins.
-    pub(super) fn has_heard(
+    pub(super) fn on_heartbeat_reply(
         &mut self,
         who: &str,
         reply: &Result<ConsumerHeartbeatReply, ApiError>,
@@ -86,14 +86,14 @@ impl Scenario {
 }
 
 /// Parses partitions: `logs-0,logs-1`.
-fn places(text: &str) -> PartitionSet {
+fn parse_partitions(text: &str) -> PartitionSet {
     let named = text.split(',').filter_map(partition_name);
     named.map(|(topic, partition)| (topics::id(&topic), partition)).collect()
 }
 
 /// Encodes a member's assignment: as partitions if the text is a list like `logs-0+logs-1`, and
 /// otherwise as the text itself.
-pub(super) fn share(text: &str) -> Bytes {
+pub(super) fn encode_assignment(text: &str) -> Bytes {
     let named: Option<Vec<_>> = text.split('+').map(partition_name).collect();
     let partition = |(topic, partition)| TopicPartition { topic, partition };
     match named {
@@ -106,9 +106,10 @@ pub(super) fn share(text: &str) -> Bytes {
 }
 
 /// The partitions of an assignment, or `None` if it is a string.
-pub(super) fn format_share(share: &Bytes) -> Option<String> {
-    let share = share.starts_with(&[0]).then(|| Assignment::decode(share).ok()).flatten()?;
-    let names: Vec<_> = share.partitions.iter().map(ToString::to_string).collect();
+pub(super) fn format_assignment(assignment: &Bytes) -> Option<String> {
+    let assignment =
+        assignment.starts_with(&[0]).then(|| Assignment::decode(assignment).ok()).flatten()?;
+    let names: Vec<_> = assignment.partitions.iter().map(ToString::to_string).collect();
     Some(names.join("+"))
 }
 
@@ -116,7 +117,9 @@ pub(super) fn format_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>)
     match reply {
         Err(refused) => format!("heartbeat {}", refused.code.name()),
         Ok(ConsumerHeartbeatReply { epoch, assigned, stale_pattern, .. }) => {
-            let reads = assigned.as_ref().map(|places| format!(", reads {}", shown(places)));
+            let reads = assigned
+                .as_ref()
+                .map(|partitions| format!(", reads {}", format_partitions(partitions)));
             let stale = stale_pattern.as_ref().map(|it| format!(", {} is stale", it.pattern));
             let ok = ErrorCode::None.name();
             let reads = reads.unwrap_or_default();
@@ -140,7 +143,7 @@ pub(super) fn format_entry(entry: &ConsumerEntry) -> String {
             or_gone(&format!("member {id}"), value.as_ref().map(format_member))
         }
         ConsumerEntry::Target(id, value) => {
-            or_gone(&format!("target of {id}"), value.as_ref().map(shown))
+            or_gone(&format!("target of {id}"), value.as_ref().map(format_partitions))
         }
         ConsumerEntry::Current(id, value) => {
             or_gone(&format!("{id}"), value.as_ref().map(format_current))
@@ -163,17 +166,21 @@ fn format_member(member: &Subscription) -> String {
 }
 
 fn format_current(current: &Current) -> String {
-    let gives = match current.state {
+    let revocation = match current.state {
         MemberState::Stable => String::new(),
-        MemberState::Revoking => format!(", lets go of {}", shown(&current.revoking)),
+        MemberState::Revoking => format!(", lets go of {}", format_partitions(&current.revoking)),
         MemberState::Waiting => ", waits".into(),
     };
-    format!("epoch={} reads {}{gives}", current.epoch, shown(current.assigned.keys()))
+    format!(
+        "epoch={} reads {}{revocation}",
+        current.epoch,
+        format_partitions(current.assigned.keys())
+    )
 }
 
-fn shown<'a>(places: impl IntoIterator<Item = &'a TopicIdPartition>) -> String {
+fn format_partitions<'a>(partitions: impl IntoIterator<Item = &'a TopicIdPartition>) -> String {
     let name =
         |(topic, partition): &TopicIdPartition| format!("{}-{partition}", topics::name(*topic));
-    let names: Vec<_> = places.into_iter().map(name).collect();
+    let names: Vec<_> = partitions.into_iter().map(name).collect();
     if names.is_empty() { "nothing".into() } else { names.join(",") }
 }

@@ -13,7 +13,7 @@ use super::{EPOCH_MS, consumer};
 pub(super) fn format_record(record: &Record) -> String {
     match record {
         Record::Offset { group, topic, partition, value: Some(value) } => {
-            format!("{group} {topic}-{partition} = {}", format_position(value))
+            format!("{group} {topic}-{partition} = {}", format_offset(value))
         }
         Record::Offset { group, topic, partition, value: None } => {
             format!("{group} {topic}-{partition} is forgotten")
@@ -31,7 +31,7 @@ pub(super) fn format_record(record: &Record) -> String {
     }
 }
 
-fn format_position(value: &CommittedOffset) -> String {
+fn format_offset(value: &CommittedOffset) -> String {
     let expires = match value.expires {
         TimestampMs::NONE => String::new(),
         at => format!(
@@ -63,7 +63,7 @@ fn format_metadata(value: &GroupMetadata) -> String {
 }
 
 fn format_bytes(bytes: &Bytes) -> String {
-    if let Some(partitions) = consumer::format_share(bytes) {
+    if let Some(partitions) = consumer::format_assignment(bytes) {
         partitions
     } else if bytes.len() > 20 {
         format!("{} bytes", bytes.len())
@@ -110,10 +110,12 @@ pub(super) fn format_reply(reply: &Reply) -> String {
             let each = reply
                 .topics
                 .iter()
-                .flat_map(|topic| topic.partitions.iter().map(move |kept| (&topic.name, kept)))
-                .map(|(topic, kept)| match kept.error {
-                    ErrorCode::None => format!("{topic}-{}={}", kept.partition, kept.offset),
-                    error => format_outcome(topic, kept.partition, error),
+                .flat_map(|topic| {
+                    topic.partitions.iter().map(move |fetched| (&topic.name, fetched))
+                })
+                .map(|(topic, fetched)| match fetched.error {
+                    ErrorCode::None => format!("{topic}-{}={}", fetched.partition, fetched.offset),
+                    error => format_outcome(topic, fetched.partition, error),
                 });
             format!("offsets {}", each.collect::<Vec<_>>().join(" "))
         }

@@ -64,11 +64,11 @@ pub(super) async fn describe(
                     && (transaction.first_offset..transaction.marker_offset)
                         .contains(&header.base_offset)
             });
-        let is_delivered = !(header.is_control() || is_aborted || header.record_count == 0);
+        let is_deliverable = !(header.is_control() || is_aborted || header.record_count == 0);
         Batch {
             offsets: offsets(batch),
-            is_delivered,
-            records: (!is_delivered).then(Vec::new),
+            is_deliverable,
+            records: (!is_deliverable).then(Vec::new),
             records_from: header.base_offset.get(),
         }
     };
@@ -105,7 +105,7 @@ fn add_records(
         if left == 0 {
             break;
         }
-        if description.is_delivered && description.offsets.end > from {
+        if description.is_deliverable && description.offsets.end > from {
             description.records_from = from;
             let records = description.records.insert(Vec::new());
             let end = &mut description.offsets.end;
@@ -261,7 +261,7 @@ mod tests {
         let batches = [huge.build(Offset::ZERO).expect("it has records")];
         let part = |from| {
             let plain =
-                Batch { offsets: 0..count, is_delivered: true, records: None, records_from: 0 };
+                Batch { offsets: 0..count, is_deliverable: true, records: None, records_from: 0 };
             let facts = |record: Preview<'_>| RecordMetadata {
                 offset: record.offset.get(),
                 timestamp: 0,
