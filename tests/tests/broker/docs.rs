@@ -29,11 +29,11 @@ fn links(text: &str) -> Vec<String> {
 fn no_link_is_broken() {
     for path in pages().expect("the pages") {
         let text = fs::read_to_string(workspace().join(&path)).expect("a page");
-        let folder = path.parent().expect("the page has a folder");
+        let dir = path.parent().expect("the page has a folder");
         for target in links(&text) {
             let file = target.split('#').next().unwrap_or_default();
-            let there = file.is_empty() || workspace().join(folder).join(file).exists();
-            assert!(there, "{}: the link to {target} is broken", path.display());
+            let exists = file.is_empty() || workspace().join(dir).join(file).exists();
+            assert!(exists, "{}: the link to {target} is broken", path.display());
         }
     }
 }
@@ -57,11 +57,11 @@ fn the_index_lists_every_page() {
 /// All our source code. Whitespace is normalized, because a long message may be split across
 /// several lines.
 fn sources() -> String {
-    fn gather(folder: &Path, text: &mut String) {
-        for entry in fs::read_dir(folder).expect("a folder of sources") {
+    fn append_sources(dir: &Path, text: &mut String) {
+        for entry in fs::read_dir(dir).expect("a folder of sources") {
             let path = entry.expect("an entry").path();
             if path.is_dir() {
-                gather(&path, text);
+                append_sources(&path, text);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 text.push_str(&fs::read_to_string(&path).expect("a source"));
             }
@@ -69,7 +69,7 @@ fn sources() -> String {
     }
     let mut text = String::new();
     for name in ["broker", "storage/src", "client", "protocol/src"] {
-        gather(&workspace().join(name), &mut text);
+        append_sources(&workspace().join(name), &mut text);
     }
     normalized(&text.replace("\\\n", ""))
 }

@@ -30,9 +30,9 @@ fn lines(listener: &TcpListener) -> impl Iterator<Item = String> + use<> {
 /// Parses a line with this name, and returns the value and the time.
 fn sample(line: &str, name: &str) -> Option<(f64, i64)> {
     let mut parts = line.split(' ');
-    let is_it = parts.next() == Some(name);
+    let has_name = parts.next() == Some(name);
     let sample = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    (is_it && parts.next().is_none()).then_some(sample)
+    (has_name && parts.next().is_none()).then_some(sample)
 }
 
 #[test]

@@ -36,12 +36,13 @@ fn a_classic_group_is_converted_only_if_no_assignment_data_is_lost() {
             .with_protocol_type("consumer".into())
             .with_protocols(vec![protocol.with_metadata(Subscription::default().encode())]);
         let joined = client.call(3, &join);
-        let share = SyncGroupRequestAssignment::default().with_member_id(joined.member_id.clone());
+        let member_assignment =
+            SyncGroupRequestAssignment::default().with_member_id(joined.member_id.clone());
         let sync = SyncGroupRequest::default()
             .with_group_id(newcomer.group_id.clone())
             .with_generation_id(joined.generation_id)
             .with_member_id(joined.member_id)
-            .with_assignments(vec![share.with_assignment(assignment.clone())]);
+            .with_assignments(vec![member_assignment.with_assignment(assignment.clone())]);
         assert_eq!(client.call(2, &sync).error_code, 0, "{group}");
         assert_eq!(client.call(1, &newcomer).error_code, expected.code(), "{group}");
         if expected != ErrorCode::None {

@@ -161,11 +161,13 @@ fn three_nodes_with_bitnamis_variables_form_one_secured_cluster() {
 
     let port = ports[0].0;
     let mut ada = RawClient::log_in(local(port), "ada", "hers");
-    let mut whole = || {
+    let mut has_all_brokers = || {
         Some(ada.call(0, &DescribeClusterRequest::default())).filter(|all| all.brokers.len() == 3)
     };
     assert_eq!(
-        &*wait::until("three brokers", LIMIT, &mut whole).expect("one cluster").cluster_id,
+        &*wait::until("three brokers", LIMIT, &mut has_all_brokers)
+            .expect("one cluster")
+            .cluster_id,
         CLUSTER_ID
     );
     assert!(nodes.iter().all(|node| node.path("/bitnami/kafka/data/meta.properties").exists()));
@@ -274,8 +276,8 @@ fn bitnamis_variables_also_apply_beside_kafka_listeners() {
     let _broker = ready(container.spawn());
     let known = list(&address, &[("ssl.ca.location", &ca), ("ssl.keystore.location", &own)]);
     assert_eq!(known.code, Some(0), "{known:?}");
-    let nobody = list(&address, &[("ssl.ca.location", &ca)]);
-    assert!(nobody.err.contains("a certificate is required"), "{nobody:?}");
+    let anonymous = list(&address, &[("ssl.ca.location", &ca)]);
+    assert!(anonymous.err.contains("a certificate is required"), "{anonymous:?}");
 }
 
 #[test]

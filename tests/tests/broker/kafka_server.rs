@@ -38,8 +38,8 @@ fn stop(dir: &Path, node: &str) -> (Option<i32>, String) {
 #[test]
 fn stopping_a_missing_broker_fails_and_the_node_id_overrides_the_role() {
     let dir = TempDir::new().expect("a directory");
-    let nobody = ["--node-id=2147483646", "--process-role=broker,controller"];
-    let stopped = script("kafka-server-stop.sh", dir.path(), &nobody);
+    let no_match = ["--node-id=2147483646", "--process-role=broker,controller"];
+    let stopped = script("kafka-server-stop.sh", dir.path(), &no_match);
     let printed = "When both node-id and process-role are provided, the value for node-id will take precedence\n\
                 No kafka server to stop\n";
     assert_eq!((stopped.status.code(), out(&stopped).as_str()), (Some(1), printed));
@@ -59,13 +59,13 @@ fn a_daemon_serves_and_is_found_by_the_stop_script() {
     });
     let printed =
         || fs::read_to_string(dir.path().join("logs/kafkaServer.out")).unwrap_or_default();
-    served.unwrap_or_else(|late| panic!("{late}\n{}", printed()));
+    served.unwrap_or_else(|timeout| panic!("{timeout}\n{}", printed()));
 
     assert_eq!(stop(dir.path(), &node), (Some(0), String::new()));
     let ended = wait::until("the broker to exit", LIMIT, || {
         (stop(dir.path(), &node).0 == Some(1)).then_some(())
     });
-    ended.unwrap_or_else(|late| panic!("{late}\n{}", printed()));
+    ended.unwrap_or_else(|timeout| panic!("{timeout}\n{}", printed()));
     assert!(printed().contains("\"why\":\"SIGTERM\""), "{}", printed());
 }
 
@@ -85,7 +85,7 @@ fn the_stop_script_finds_a_foreground_broker_by_its_configuration_file() {
     let served = wait::until("the broker to serve", LIMIT, || {
         is_serving(properties.address()).then_some(())
     });
-    served.unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
+    served.unwrap_or_else(|timeout| panic!("{timeout}\n{}", child.output_tail()));
     assert_eq!(stop(dir.path(), &node), (Some(0), String::new()));
     assert!(child.wait(LIMIT).expect("sapwood exits").success(), "{}", child.output_tail());
 }

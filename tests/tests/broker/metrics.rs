@@ -136,7 +136,7 @@ fn http_address() -> SocketAddr {
 }
 
 /// The names of the failed checks in a verbose response.
-fn wrong(answer: &Response) -> BTreeSet<String> {
+fn failed_checks(answer: &Response) -> BTreeSet<String> {
     let body: Value = serde_json::from_str(&answer.body).expect("JSON");
     let checks = body["checks"].as_array().expect("checks").iter();
     checks
@@ -156,7 +156,7 @@ async fn readiness_fails_with_a_reason_while_a_broker_stops() {
         let answer = get(http, path).expect("an answer");
         assert_eq!((answer.status, answer.body.as_str()), (200, "ok\n"), "{path}");
         let verbose = get(http, &format!("{path}?verbose")).expect("an answer");
-        assert_eq!((verbose.status, wrong(&verbose)), (200, BTreeSet::new()), "{path}");
+        assert_eq!((verbose.status, failed_checks(&verbose)), (200, BTreeSet::new()), "{path}");
         assert_eq!(verbose.header("content-type"), Some("application/json"));
         assert_eq!(verbose.header("cache-control"), Some("no-store"));
     }
@@ -182,7 +182,11 @@ async fn readiness_fails_with_a_reason_while_a_broker_stops() {
     let stops = async || get(http, "/readyz").is_ok_and(|answer| answer.status == 503);
     wait::until_async("the broker to stop being ready", LIMIT, stops).await.expect("in time");
     let ready = get(http, "/readyz?verbose").expect("an answer");
-    assert_eq!((ready.status, wrong(&ready)), (503, ["stop".to_owned()].into()), "{ready:?}");
+    assert_eq!(
+        (ready.status, failed_checks(&ready)),
+        (503, ["stop".to_owned()].into()),
+        "{ready:?}"
+    );
     assert_eq!(get(http, "/healthz").expect("an answer").status, 200, "it must stay alive");
     assert_eq!(Samples::of(http).expect("the page").get("sapwood_broker_state"), Some(6.0));
     drop((waiting, connection, client));
@@ -205,7 +209,7 @@ fn a_recovering_broker_is_alive_but_not_ready() {
         .expect("sapwood starts");
     let answers = || get(http, "/readyz?verbose").ok();
     let ready = wait::until("the HTTP port to be open", LIMIT, answers).expect("in time");
-    assert_eq!((ready.status, wrong(&ready)), (503, ["start".to_owned()].into()));
+    assert_eq!((ready.status, failed_checks(&ready)), (503, ["start".to_owned()].into()));
     assert_eq!(get(http, "/startupz").expect("an answer").status, 503);
     assert_eq!(get(http, "/healthz").expect("an answer").status, 200);
     let samples = Samples::of(http).expect("the page");

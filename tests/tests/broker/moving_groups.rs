@@ -58,7 +58,7 @@ pub(crate) struct Worker {
 
 impl Worker {
     /// Joins the group, and asserts that it gets the records with these offsets first.
-    pub(crate) async fn gets(client: &TestClient, topic: &TopicName, offsets: &[i64]) -> Self {
+    pub(crate) async fn acquire(client: &TestClient, topic: &TopicName, offsets: &[i64]) -> Self {
         let options = ShareOptions::in_group(WORKERS);
         let mut consumer = ShareConsumer::new(&client.cluster(), options, vec![topic.clone()]);
         let mut held = Vec::new();
@@ -96,13 +96,14 @@ impl Counter {
         let mut client = RawClient::connect(address);
         let topic = fields::text(topic);
         let source_topics = vec![topic.clone()];
-        let part = Subtopology { subtopology_id: "0".into(), source_topics, ..Default::default() };
+        let subtopology =
+            Subtopology { subtopology_id: "0".into(), source_topics, ..Default::default() };
         let mut next = StreamsGroupHeartbeatRequest {
             group_id: COUNTER.into(),
             member_id: "member".into(),
             process_id: Some("process".into()),
             rebalance_timeout_ms: 60_000,
-            topology: Some(Topology { epoch: 0, subtopologies: vec![part] }),
+            topology: Some(Topology { epoch: 0, subtopologies: vec![subtopology] }),
             active_tasks: Some(Vec::new()),
             standby_tasks: Some(Vec::new()),
             warmup_tasks: Some(Vec::new()),

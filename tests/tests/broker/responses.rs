@@ -28,12 +28,12 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
     let setting = |(key, value): &(&str, &str)| {
         CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))
     };
-    let made = CreatableTopic::default()
+    let new_topic = CreatableTopic::default()
         .with_name(topic("t"))
         .with_num_partitions(1)
         .with_replication_factor(1)
         .with_configs(settings.iter().map(setting).collect());
-    let create = CreateTopicsRequest::default().with_topics(vec![made]).with_timeout_ms(5000);
+    let create = CreateTopicsRequest::default().with_topics(vec![new_topic]).with_timeout_ms(5000);
     let answer = client.call(7, &create).topics.remove(0);
     assert_eq!((answer.error_code, answer.error_message), (0, None));
     (broker, client)

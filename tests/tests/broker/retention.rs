@@ -21,13 +21,13 @@ const RECORD_BYTES: usize = 10_000;
 const SIX_SEGMENTS: usize = 6 * SEGMENT_BYTES as usize / RECORD_BYTES;
 
 /// A broker that constantly looks for old segments, and a partition with small segments.
-struct Retained {
+struct Fixture {
     broker: Sapwood,
     client: TestClient,
     of: TopicPartition,
 }
 
-impl Retained {
+impl Fixture {
     async fn with(settings: &[(&str, &str)]) -> Self {
         let broker = Sapwood::start_with(|properties| {
             properties.set("log.retention.check.interval.ms", "100");
@@ -44,9 +44,9 @@ impl Retained {
         Self { broker, client, of: partition(&name, 0) }
     }
 
-    async fn write(&self, count: usize, mark: &str, timestamp: i64) {
+    async fn write(&self, count: usize, label: &str, timestamp: i64) {
         let record = |number| {
-            record(&self.of.topic, &format!("{mark} {number}")).timestamp(TimestampMs(timestamp))
+            record(&self.of.topic, &format!("{label} {number}")).timestamp(TimestampMs(timestamp))
         };
         let written = self.client.write((0..count).map(record)).await;
         assert_eq!(written.expect("the records are acknowledged").len(), count);
@@ -56,12 +56,12 @@ impl Retained {
         self.client.offset_bounds(&self.of).await.expect("the partition's extent")
     }
 
-    /// Waits until the start and end offsets satisfy `is_there`, and returns them.
-    async fn await_start(&self, is_there: impl Fn(i64, i64) -> bool) -> (i64, i64) {
+    /// Waits until the start and end offsets satisfy `is_reached`, and returns them.
+    async fn await_start(&self, is_reached: impl Fn(i64, i64) -> bool) -> (i64, i64) {
         let started = wait::now();
         loop {
             let (start, end) = self.extent().await;
-            if is_there(start, end) {
+            if is_reached(start, end) {
                 return (start, end);
             }
             assert!(started.elapsed() < LIMIT, "the log is still {start}..{end}");
@@ -105,16 +105,16 @@ impl Retained {
     }
 }
 
-fn record(topic: &TopicName, mark: &str) -> Record {
-    Record::new(topic.clone(), Bytes::from(format!("{mark:.<RECORD_BYTES$}")))
+fn record(topic: &TopicName, label: &str) -> Record {
+    Record::new(topic.clone(), Bytes::from(format!("{label:.<RECORD_BYTES$}")))
 }
 
 #[tokio::test]
 async fn a_log_above_retention_bytes_loses_only_its_oldest_segments() {
-    let mut kept = Retained::with(&[("retention.bytes", "2097152")]).await;
+    let mut kept = Fixture::with(&[("retention.bytes", "2097152")]).await;
     kept.write(SIX_SEGMENTS, "line", wait::wall_ms()).await;
-    let most = 2 * SEGMENT_BYTES as i64 + SEGMENT_BYTES as i64;
-    let fits = |start: i64, end: i64| (end - start) * (RECORD_BYTES as i64) < most;
+    let max_bytes = 2 * SEGMENT_BYTES as i64 + SEGMENT_BYTES as i64;
+    let fits = |start: i64, end: i64| (end - start) * (RECORD_BYTES as i64) < max_bytes;
     let (start, end) = kept.await_start(fits).await;
     assert_eq!(end, SIX_SEGMENTS as i64);
     let held = (end - start) * RECORD_BYTES as i64;
@@ -132,7 +132,7 @@ async fn a_log_above_retention_bytes_loses_only_its_oldest_segments() {
 #[tokio::test]
 async fn segments_with_only_old_records_are_deleted() {
     let day = DAY_MS.to_string();
-    let kept = Retained::with(&[("retention.ms", &day)]).await;
+    let kept = Fixture::with(&[("retention.ms", &day)]).await;
     let now = wait::wall_ms();
     // A segment's age is that of its newest record, so a segment with both old and new records is
     // kept.
@@ -146,14 +146,14 @@ async fn segments_with_only_old_records_are_deleted() {
     kept.await_files_from(start);
     let read = kept.read().await;
     let new: Vec<&str> =
-        read.iter().map(|(_, mark)| mark.as_str()).skip((newest - start) as usize).collect();
+        read.iter().map(|(_, label)| label.as_str()).skip((newest - start) as usize).collect();
     assert_eq!(new, (0..20).map(|number| format!("new {number}")).collect::<Vec<_>>());
     assert_eq!(read.first().map(|(offset, _)| *offset), Some(start));
 }
 
 #[tokio::test]
 async fn a_log_with_only_old_records_becomes_empty_and_keeps_its_end_offset() {
-    let mut kept = Retained::with(&[("retention.ms", "60000")]).await;
+    let mut kept = Fixture::with(&[("retention.ms", "60000")]).await;
     kept.write(150, "old", wait::wall_ms() - DAY_MS).await;
     kept.await_start(|start, end| start == end && end == 150).await;
     kept.await_files_from(150);
@@ -170,7 +170,7 @@ async fn a_log_with_only_old_records_becomes_empty_and_keeps_its_end_offset() {
 /// was kept whatever its size.
 #[tokio::test]
 async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
-    let kept = Retained::with(&[("retention.bytes", "0")]).await;
+    let kept = Fixture::with(&[("retention.bytes", "0")]).await;
     kept.write(3, "line", wait::wall_ms()).await;
     kept.await_start(|start, end| start == end && end == 3).await;
     assert_eq!(kept.read().await, []);

@@ -387,11 +387,11 @@ fn risky_settings_cause_warnings_that_only_a_strict_check_refuses() {
 fn the_files_of_a_secured_cluster_cause_no_warnings() {
     for hosts in [&["one"][..], &["one", "two"], &["one", "two", "three"]] {
         let dir = TempDir::new().expect("a directory");
-        let folder = dir.path().join("safe").display().to_string();
-        let mut words = vec!["server", "secure", &folder];
+        let config_dir = dir.path().join("safe").display().to_string();
+        let mut words = vec!["server", "secure", &config_dir];
         words.extend(hosts.iter().flat_map(|host| ["--host", host]));
         assert_eq!(sapwood(&words).code, Some(0));
-        let file = format!("{folder}/one.properties");
+        let file = format!("{config_dir}/one.properties");
         let output = sapwood(&["server", "check-config", "--strict", &file]);
         assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{hosts:?}");
     }
@@ -401,13 +401,14 @@ fn the_files_of_a_secured_cluster_cause_no_warnings() {
 fn a_listener_closes_connections_beyond_its_own_limit() {
     use sapwood_tests::raw_client::{RawClient, frame};
 
-    const MOST: usize = 8;
+    const MAX_CONNECTIONS: usize = 8;
     let broker = Sapwood::start_with(|properties| {
-        properties.set("listener.name.plaintext.max.connections", &MOST.to_string());
+        properties.set("listener.name.plaintext.max.connections", &MAX_CONNECTIONS.to_string());
     })
     .expect("a broker");
     let request = frame(0, &protocol::messages::ApiVersionsRequest::default());
-    let mut clients: Vec<_> = (0..=MOST).map(|_| RawClient::connect(broker.address())).collect();
+    let mut clients: Vec<_> =
+        (0..=MAX_CONNECTIONS).map(|_| RawClient::connect(broker.address())).collect();
     assert!(clients.iter_mut().any(|client| client.try_send(&request).is_none()));
 }
 
@@ -417,7 +418,7 @@ fn the_limit_of_a_listener_changes_at_run_time() {
     use sapwood_tests::raw_client::{RawClient, frame};
 
     const KEY: &str = "listener.name.plaintext.max.connections";
-    const MOST: usize = 8;
+    const MAX_CONNECTIONS: usize = 8;
     let broker = Sapwood::start_with(|_| {}).expect("a broker");
     let run = |command: &str| {
         let line = format!("-b {} cluster config {command} --broker 1", broker.address());
@@ -426,11 +427,12 @@ fn the_limit_of_a_listener_changes_at_run_time() {
         assert_eq!(output.code, Some(0), "{output:?}");
         output.out
     };
-    run(&format!("set {KEY}={MOST}"));
+    run(&format!("set {KEY}={MAX_CONNECTIONS}"));
     let limit = std::time::Duration::from_secs(60);
     let is_listed = || run("list -o json").contains(KEY).then_some(());
     wait::until("the new limit", limit, is_listed).expect("the broker describes it");
     let request = frame(0, &protocol::messages::ApiVersionsRequest::default());
-    let mut clients: Vec<_> = (0..=MOST).map(|_| RawClient::connect(broker.address())).collect();
+    let mut clients: Vec<_> =
+        (0..=MAX_CONNECTIONS).map(|_| RawClient::connect(broker.address())).collect();
     assert!(clients.iter_mut().any(|client| client.try_send(&request).is_none()));
 }

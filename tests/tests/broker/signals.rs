@@ -24,7 +24,7 @@ fn start(dir: &TempDir, launcher: &str) -> Child {
     let child = Child::start("sapwood", &mut command, &dir.path().join("log")).expect("a broker");
     let served =
         wait::until("the broker", LIMIT, || is_serving(properties.address()).then_some(()));
-    served.unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
+    served.unwrap_or_else(|timeout| panic!("{timeout}\n{}", child.output_tail()));
     child
 }
 
@@ -72,7 +72,7 @@ fn a_broker_survives_other_signals_and_sighup_under_nohup() {
             assert_eq!(child.ended(), None, "{signal}");
             child.output().contains(&format!("\"signal\":\"SIG{signal}\"")).then_some(())
         });
-        logged.unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
+        logged.unwrap_or_else(|timeout| panic!("{timeout}\n{}", child.output_tail()));
     }
     assert_stops_for(child, "TERM");
 }

@@ -10,7 +10,7 @@ use sapwood_tests::raw_client::{RawClient, member};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPIC: i8 = 2;
-const ODD: i8 = 99;
+const UNKNOWN_TYPE: i8 = 99;
 
 fn text(text: &'static str) -> StrBytes {
     StrBytes::from_static_str(text)
@@ -102,12 +102,12 @@ fn a_change_that_names_a_key_or_an_entity_twice_is_refused() {
 #[test]
 fn an_unknown_type_of_election_or_upgrade_is_refused() {
     let (_broker, mut client) = begin();
-    let elect = ElectLeadersRequest::default().with_election_type(ODD);
+    let elect = ElectLeadersRequest::default().with_election_type(UNKNOWN_TYPE);
     assert_eq!(client.call(2, &elect).error_code, ErrorCode::InvalidRequest.code());
     let update = update_features_request::FeatureUpdateKey::default()
         .with_feature(text("group.version"))
         .with_max_version_level(1)
-        .with_upgrade_type(ODD);
+        .with_upgrade_type(UNKNOWN_TYPE);
     let request = UpdateFeaturesRequest::default().with_feature_updates(vec![update]);
     assert_eq!(client.call(2, &request).error_code, ErrorCode::InvalidUpdateVersion.code());
 }

@@ -74,22 +74,22 @@ impl Fixture {
     /// Sets the clock, and checks everything that must keep working.
     async fn works_at(&mut self, offset_seconds: i64) {
         self.clock.set(offset_seconds).expect("the clock is set");
-        self.the_broker_sees_it().await;
+        self.assert_broker_sees_clock().await;
         self.produce().await;
         let events = self.member.events().clone();
         until("the member to read all records", async || events.count() >= self.count).await;
-        self.retention_takes_the_old_and_nothing_else().await;
+        self.assert_retention_deletes_only_old_records().await;
         self.commits_are_kept().await;
         assert!(!self.member.has_ended(), "the member has stopped");
         assert_eq!(events.inspect(|seen| seen.revoked.clone()), []);
         assert_eq!(events.count(), self.count, "each record must be read once");
     }
 
-    async fn the_broker_sees_it(&self) {
+    async fn assert_broker_sees_clock(&self) {
         let topic = TopicName::new("stamped").expect("a topic name");
         let delivered = self.producer.write(Record::new(topic, "now")).await.expect("written");
-        let apart = delivered.timestamp.get() - self.now();
-        assert!(apart.abs() < HOUR_MS, "the broker's clock did not jump: it is {apart} ms off");
+        let skew = delivered.timestamp.get() - self.now();
+        assert!(skew.abs() < HOUR_MS, "the broker's clock did not jump: it is {skew} ms off");
     }
 
     async fn produce(&mut self) {
@@ -111,7 +111,7 @@ impl Fixture {
 
     /// Waits until retention has deleted an old record. The topic with the default retention time
     /// of a week must lose nothing.
-    async fn retention_takes_the_old_and_nothing_else(&self) {
+    async fn assert_retention_deletes_only_old_records(&self) {
         let hour = partition(&TopicName::new("hour").expect("a topic name"), 0);
         let old = TimestampMs(self.now() - 2 * HOUR_MS);
         let record = Record::new(hour.topic.clone(), "old").timestamp(old);
@@ -151,7 +151,7 @@ impl Fixture {
 
     /// A member dies silently while the clock is set back by another day. The other member must
     /// still get its partitions.
-    async fn a_silent_member_is_given_up(&self) {
+    async fn assert_dead_member_is_evicted(&self) {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -197,7 +197,7 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     fixture.works_at(DAY).await;
     fixture.works_at(0).await;
     fixture.works_at(-DAY).await;
-    fixture.a_silent_member_is_given_up().await;
+    fixture.assert_dead_member_is_evicted().await;
     fixture.old_files_are_removed();
     fixture.nothing_is_missing().await;
     fixture.broker.kill();
@@ -333,7 +333,7 @@ impl ThreeBrokers {
         }
     }
 
-    async fn until_wrong(&self, is_wrong: bool) {
+    async fn await_clock_wrong_metric(&self, is_wrong: bool) {
         let expected = f64::from(u8::from(is_wrong));
         let has_value = async || {
             let samples = Samples::of(self.console).ok();
@@ -344,7 +344,7 @@ impl ThreeBrokers {
 
     /// Waits long enough for retention and the coordinators' periodic cleanup to delete everything
     /// that they consider too old.
-    async fn some_rounds(&self) {
+    async fn await_periodic_cleanup(&self) {
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
 }
@@ -357,8 +357,8 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     let mut three = ThreeBrokers::begin().await;
     three.write_and_commit().await;
     three.clock.set(8 * DAY).expect("the clock is set");
-    three.until_wrong(true).await;
-    three.some_rounds().await;
+    three.await_clock_wrong_metric(true).await;
+    three.await_periodic_cleanup().await;
     three.everything_is_there().await;
     let doctor =
         CmdOutput::by_sapwood(&["doctor", "-b", &three.cluster.bootstrap()]).expect("output");
@@ -371,15 +371,15 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
 
     three.cluster.brokers[1].stop().expect("a clean shutdown");
     three.cluster.brokers[1].restart().expect("the broker restarts with a wrong clock");
-    three.until_wrong(true).await;
-    three.some_rounds().await;
+    three.await_clock_wrong_metric(true).await;
+    three.await_periodic_cleanup().await;
     three.everything_is_there().await;
 
     three.clock.set(0).expect("the clock is set");
-    three.until_wrong(false).await;
+    three.await_clock_wrong_metric(false).await;
     three.cluster.brokers[1].stop().expect("a clean shutdown");
     three.cluster.brokers[1].restart().expect("the broker restarts with the right clock");
-    three.some_rounds().await;
+    three.await_periodic_cleanup().await;
     three.everything_is_there().await;
 
     // Old records expire again, whichever broker is the leader.
@@ -408,7 +408,7 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     let of = partition(&three.client.create(new).await.expect("the topic"), 0);
     three.cluster.brokers[2].stop().expect("a clean shutdown");
     three.clock.set(-8 * DAY).expect("the clock is set");
-    three.until_wrong(true).await;
+    three.await_clock_wrong_metric(true).await;
     // The stopped broker's last reading must drop out of the comparisons.
     tokio::time::sleep(Duration::from_secs(15)).await;
     three.client.write([Record::new(of.topic.clone(), "fresh")]).await.expect("a record");
@@ -426,6 +426,6 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
         three.client.offset_bounds(&old).await.is_ok_and(|it| it == (1, 1))
     })
     .await;
-    three.some_rounds().await;
+    three.await_periodic_cleanup().await;
     assert_eq!(three.client.offset_bounds(&of).await.expect("the extent"), (0, 1));
 }

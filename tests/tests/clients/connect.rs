@@ -98,17 +98,17 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         }
         // A resumed worker believes that it still runs its old task, until it hears from the
         // others.
-        let are_both_there = || {
+        let have_both_joined = || {
             let group = run_sapwood(bootstrap, "group describe connect").expect("a group");
             (group.contains("Stable") && group.contains("count  2")).then_some(())
         };
-        wait::until("both workers to join", LIMIT, are_both_there).expect("in time");
+        wait::until("both workers to join", LIMIT, have_both_joined).expect("in time");
     }
     let all = write();
-    let is_there = || {
+    let has_all_lines = || {
         workers[0].restart_failed_task(CONNECTOR).expect("the worker restarts the tasks");
         (committed().len() >= all).then_some(())
     };
-    wait::until("all lines to be written", LIMIT, is_there).expect("in time");
+    wait::until("all lines to be written", LIMIT, has_all_lines).expect("in time");
     assert!(committed().into_iter().eq(0..all), "a line is missing or duplicated");
 }

@@ -18,7 +18,7 @@ struct Fixture {
     broker: Sapwood,
     http: String,
     /// A producer with an open transaction.
-    _undecided: Producer,
+    _open_transaction: Producer,
 }
 
 /// Starts a broker with two topics, one of which a group has read in part.
@@ -53,21 +53,21 @@ async fn broker() -> Fixture {
         CmdOutput::by_sapwood(&read).expect("sapwood runs").code == Some(0),
         "a group must read"
     );
-    let undecided = client.leave_open("undecided", Record::new(logs, "a coin"));
-    let undecided = undecided.await.expect("a transaction");
-    Fixture { broker, http, _undecided: undecided }
+    let open_transaction = client.leave_open("undecided", Record::new(logs, "a coin"));
+    let open_transaction = open_transaction.await.expect("a transaction");
+    Fixture { broker, http, _open_transaction: open_transaction }
 }
 
 #[tokio::test]
 #[ignore = "slow: opens every page four times"]
 async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
-    let shown = broker().await;
-    add_log_events(&TestClient::to(shown.broker.address())).await;
-    let pictures = target_dir().join("console");
-    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
-    let mut browser = look(&shown.http, &pictures);
+    let fixture = broker().await;
+    add_log_events(&TestClient::to(fixture.broker.address())).await;
+    let screenshots = target_dir().join("console");
+    std::fs::create_dir_all(&screenshots).expect("a directory for pictures");
+    let mut browser = start_browser(&fixture.http, &screenshots);
     let output = browser.stdout.take().expect("the browser's output");
-    let client = TestClient::to(shown.broker.address());
+    let client = TestClient::to(fixture.broker.address());
     let mut lines = BufReader::new(output).lines();
     let mut seen = false;
     while let Some(Ok(line)) = lines.next() {
@@ -85,17 +85,17 @@ async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
 
 #[tokio::test]
 async fn the_viewer_streams_cancels_zooms_and_filters_and_shows_twenty_events_on_a_laptop() {
-    let shown = broker().await;
-    let client = TestClient::to(shown.broker.address());
+    let fixture = broker().await;
+    let client = TestClient::to(fixture.broker.address());
     add_log_events(&client).await;
     let large = client.create(NewTopic::new("large").partitions(1)).await.expect("a topic");
     let filler = (0..1000).map(|_| Record::new(large.clone(), "hay ".repeat(25_000)));
     let needle = Record::new(large.clone(), "a needle");
     client.write([needle].into_iter().chain(filler)).await.expect("records are written");
-    let pictures = target_dir().join("console");
-    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+    let screenshots = target_dir().join("console");
+    std::fs::create_dir_all(&screenshots).expect("a directory for pictures");
     let mut node = browser_script("console_viewer.js").expect("a browser");
-    node.arg(format!("http://{}", shown.http)).arg(pictures);
+    node.arg(format!("http://{}", fixture.http)).arg(screenshots);
     assert!(node.status().expect("node runs").success(), "see the output of the browser");
 }
 
@@ -125,17 +125,17 @@ async fn add_log_events(client: &TestClient) {
     client.admin().delete_topics(&[deleted]).await.expect("it is deleted");
 }
 
-fn look(http: &str, pictures: &Path) -> std::process::Child {
+fn start_browser(http: &str, screenshots: &Path) -> std::process::Child {
     let mut node = browser_script("console_browser.js").expect("a browser");
-    node.args([&format!("http://{http}"), "logs", "readers"]).arg(pictures);
+    node.args([&format!("http://{http}"), "logs", "readers"]).arg(screenshots);
     node.stdout(Stdio::piped()).spawn().expect("node runs")
 }
 
 #[tokio::test]
 async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected() {
-    let shown = broker().await;
+    let fixture = broker().await;
     let get = |host: &str, path: &str| {
-        let url = format!("http://{}{path}", shown.http);
+        let url = format!("http://{}{path}", fixture.http);
         let host = format!("Host: {host}");
         CmdOutput::by(Command::new("curl").args(["-s", "-i", "-H", host.trim_end(), &url]))
             .expect("curl runs")

@@ -67,10 +67,10 @@ fn writes_each_once(naming: &str) {
     write_numbers(bootstrap, "from", 0..RECORDS).expect("records");
     let dir = tempfile::tempdir().expect("a directory");
     let mut job = flink_job(bootstrap, dir.path(), RECORDS, FAILURES, naming).expect("Flink");
-    for (share, broker) in (1..).zip(&mut cluster.brokers) {
+    for (fifths, broker) in (1..).zip(&mut cluster.brokers) {
         let some = || {
             let written = committed_numbers(bootstrap, "to").expect("numbers").len();
-            (written > share * RECORDS / 5).then_some(())
+            (written > fifths * RECORDS / 5).then_some(())
         };
         wait::until("some records to be committed", LIMIT, some).expect("records are committed");
         broker.kill();

@@ -307,7 +307,7 @@ fn the_client_compatibility_test_of_kafka_passes() {
         "--num-cluster-nodes",
         "1",
     ]);
-    for (feature, there) in [
+    for (feature, value) in [
         ("--offsets-for-times-supported", "true"),
         ("--cluster-id-supported", "true"),
         ("--expect-record-too-large-exception", "false"),
@@ -316,7 +316,7 @@ fn the_client_compatibility_test_of_kafka_passes() {
         ("--describe-configs-supported", "true"),
         ("--idempotent-producer-supported", "true"),
     ] {
-        command.args([feature, there]);
+        command.args([feature, value]);
     }
     let (status, output) =
         run("ClientCompatibilityTest", &mut command, LIMIT).expect("the tool ends");

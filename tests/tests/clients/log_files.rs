@@ -42,9 +42,9 @@ fn compare(kafka: &mut KafkaTools, subdir: &Path, files: &str, options: &[&str])
 
 #[tokio::test]
 async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
-    let kept = StoppedLog::stopped().await;
+    let stopped_log = StoppedLog::stopped().await;
     let mut kafka = KafkaTools::start().expect("Kafka's tools");
-    let segments = fs::read_dir(&kept.subdir).expect("the directory").flatten();
+    let segments = fs::read_dir(&stopped_log.subdir).expect("the directory").flatten();
     let mut names: Vec<String> =
         segments.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
@@ -53,28 +53,28 @@ async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
     let index = format!("{FIRST}.index");
     let times = format!("{FIRST}.timeindex");
     let both = format!("{index} {times}");
-    let mut same = |subdir: &Path, files: &str, options: &[&str]| {
+    let mut assert_same_output = |subdir: &Path, files: &str, options: &[&str]| {
         compare(&mut kafka, subdir, files, options);
     };
-    same(&kept.subdir, &all, &[]);
-    same(&kept.subdir, &all, &["--deep-iteration", "--verify-index-only"]);
-    same(&kept.subdir, &log, &["--print-data-log", "--max-bytes", "60000"]);
-    same(&kept.subdir, &log, &["--print-data-log", "--skip-record-metadata"]);
-    same(&kept.subdir, &both, &["--index-sanity-check"]);
-    let offsets = kept.subdir.with_file_name("__consumer_offsets-0");
+    assert_same_output(&stopped_log.subdir, &all, &[]);
+    assert_same_output(&stopped_log.subdir, &all, &["--deep-iteration", "--verify-index-only"]);
+    assert_same_output(&stopped_log.subdir, &log, &["--print-data-log", "--max-bytes", "60000"]);
+    assert_same_output(&stopped_log.subdir, &log, &["--print-data-log", "--skip-record-metadata"]);
+    assert_same_output(&stopped_log.subdir, &both, &["--index-sanity-check"]);
+    let offsets = stopped_log.subdir.with_file_name("__consumer_offsets-0");
     for number in 0..4 {
         let subdir = offsets.with_file_name(format!("__consumer_offsets-{number}"));
-        same(&subdir, &log, &["--offsets-decoder"]);
+        assert_same_output(&subdir, &log, &["--offsets-decoder"]);
         let subdir = offsets.with_file_name(format!("__transaction_state-{number}"));
-        same(&subdir, &log, &["--transaction-log-decoder"]);
+        assert_same_output(&subdir, &log, &["--transaction-log-decoder"]);
     }
 
-    let at = second_batch(&kept.subdir.join(&log));
+    let at = second_batch(&stopped_log.subdir.join(&log));
     let mut after_damage =
         |file: &str, position: u64, bytes: &[u8], shown: &str, options: &[&str]| {
-            kept.after_damage(|subdir| {
+            stopped_log.after_damage(|subdir| {
                 overwrite(&subdir.join(file), position, bytes);
-                same(subdir, shown, options);
+                assert_same_output(subdir, shown, options);
             });
         };
     after_damage(&log, at + 100, b"damaged", &log, &[]);
@@ -107,8 +107,8 @@ async fn the_records_of_share_groups_and_streams_groups_are_decoded_as_by_kafkas
     .expect("a setting");
     let mut member =
         ShareConsumer::new(&client.cluster(), ShareOptions::in_group("workers"), vec![jobs]);
-    let taken = member.poll(Duration::from_secs(60)).await.expect("records");
-    member.acknowledge(&taken[0], AcknowledgeType::Release);
+    let deliveries = member.poll(Duration::from_secs(60)).await.expect("records");
+    member.acknowledge(&deliveries[0], AcknowledgeType::Release);
     member.close().await.expect("the member leaves");
     StreamsMember::join(broker.address(), "app", "jobs")
         .and_then(StreamsMember::leave)

@@ -23,8 +23,8 @@ fn rsyslog() -> Root {
 /// Starts a separate rsyslogd with `config`. The machine's own logging is not affected.
 fn start(root: &Root, dir: &Path, name: &str, config: &str) -> Child {
     let file = dir.join(format!("{name}.conf"));
-    let work = format!("global(workDirectory=\"{}\")\n{config}", dir.display());
-    fs::write(&file, work).expect("write the configuration");
+    let full_config = format!("global(workDirectory=\"{}\")\n{config}", dir.display());
+    fs::write(&file, full_config).expect("write the configuration");
     let modules =
         root.path("usr/lib").join(format!("{}-linux-gnu/rsyslog", std::env::consts::ARCH));
     let mut command = root.command("usr/sbin/rsyslogd");

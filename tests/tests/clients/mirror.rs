@@ -64,12 +64,12 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
         .expect("a group reads the records");
     let mut mirror = connect.mirror("mirror", &settings).expect("MirrorMaker");
     let await_records = |count: usize| {
-        let there = || {
+        let has_records = || {
             let topics = run_sapwood(target, "topic list").expect("topics");
             let count_of = |topic| committed_numbers(target, topic).expect("numbers").len();
             (topics.contains("a.orders") && count_of("a.orders") >= count).then_some(())
         };
-        wait::until("records in the other cluster", LIMIT, there).expect("in time");
+        wait::until("records in the other cluster", LIMIT, has_records).expect("in time");
     };
     await_records(RECORDS);
     // MirrorMaker cannot translate most offsets of records that were copied before it was last

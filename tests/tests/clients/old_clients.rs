@@ -49,9 +49,9 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     };
     for (writer, reader, origin) in [(old, &current, "old"), (&current, old, "current")] {
         let prefix = format!("{origin}{unique}-");
-        let turns =
+        let steps =
             [(writer, vec!["write", read, "commit", "resume"]), (reader, vec![read, "resume"])];
-        for (peer, actions) in turns {
+        for (peer, actions) in steps {
             let scenarios = scenarios(&actions, codecs);
             if let Err(error) = peer.run_on(&broker.bootstrap(), &lines, &prefix, &scenarios) {
                 panic!("topics of the {origin} client: {error:#}\n{}", broker.output_tail());

@@ -62,7 +62,8 @@ fn kafka_streams_with_two_stages_counts_exactly_after_a_restore() {
     let kept = BTreeSet::from_iter(results(&new));
     assert!(before.iter().all(|result| kept.contains(result)), "committed results are lost");
 
-    // These pass from each partition to each digit, so no earlier number can follow their results.
+    // These numbers cover each pair of input partition and last digit, so all earlier numbers are
+    // processed before their results are complete.
     let last = AFTER_THE_RESTORE..AFTER_THE_RESTORE + 30;
     write_numbers(&new.bootstrap(), "numbers", last.clone()).expect("more numbers");
     let _application = start_application(&new, dirs[1].path(), &[]);

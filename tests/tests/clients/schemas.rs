@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 const LIMIT: Duration = Duration::from_secs(90);
-/// The number of records in a writer's round: two versions in each of three formats.
-const ROUND: usize = 6;
+/// The number of records in one cycle of a writer: two versions in each of three formats.
+const RECORDS_PER_CYCLE: usize = 6;
 
 #[tokio::test]
 async fn serializers_of_four_languages_read_each_other_although_the_leader_is_killed() {
@@ -30,9 +30,9 @@ async fn serializers_of_four_languages_read_each_other_although_the_leader_is_ki
         urls.rotate_left(index % 3);
         writers.push(language.write(&urls.join(","), &[]).expect("a writer"));
     }
-    await_more_records(&mut writers, ROUND);
+    await_more_records(&mut writers, RECORDS_PER_CYCLE);
     cluster.brokers[0].kill();
-    await_more_records(&mut writers, 2 * ROUND);
+    await_more_records(&mut writers, 2 * RECORDS_PER_CYCLE);
     let finish = |writer: SerializerRun| writer.finish().expect("no registration fails");
     let records: Vec<Value> = writers.into_iter().flat_map(finish).collect();
     cluster.brokers[0].restart().expect("the broker restarts");
@@ -92,12 +92,12 @@ fn a_serializer_gets_the_same_ids_before_during_and_after_the_switch_of_a_link()
     let writer = Serializers::Python.write(&url(&new), &[("PEER_REPEATS", "1")]);
     let mut writers = [writer.expect("a writer")];
     for step in ["switch old --wait 60s", "finish old --yes"] {
-        await_more_records(&mut writers, ROUND);
+        await_more_records(&mut writers, RECORDS_PER_CYCLE);
         run(&new, &format!("link {step}"));
     }
-    await_more_records(&mut writers, ROUND);
+    await_more_records(&mut writers, RECORDS_PER_CYCLE);
     let [records] = writers.map(|writer| writer.finish().expect("no registration fails"));
-    for (record, first) in records.iter().zip(known[..ROUND].iter().cycle()) {
+    for (record, first) in records.iter().zip(known[..RECORDS_PER_CYCLE].iter().cycle()) {
         assert_eq!(id_of(record), id_of(first), "{record}");
     }
 }

@@ -119,7 +119,7 @@ async fn a_wrong_secret_or_bucket_is_named_and_costs_no_record() {
             let output = child.output();
             output.lines().any(names_the_key).then_some(output)
         });
-        let output = logged.unwrap_or_else(|late| panic!("{late}: {}", child.output_tail()));
+        let output = logged.unwrap_or_else(|timeout| panic!("{timeout}: {}", child.output_tail()));
         assert!(!output.contains(SeaweedFs::SECRET) && !output.contains("a-wrong-secret"));
         assert!(tiered.first_segment().exists());
         tiered.assert_has_all_records().await;

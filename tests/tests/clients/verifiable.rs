@@ -67,8 +67,8 @@ fn reads(member: &Child) -> Vec<(u64, u64)> {
 /// The number of times that these members have read each record.
 fn counts<'a>(members: impl IntoIterator<Item = &'a Child>) -> BTreeMap<(u64, u64), usize> {
     let mut counts = BTreeMap::new();
-    for place in members.into_iter().flat_map(reads) {
-        *counts.entry(place).or_default() += 1;
+    for position in members.into_iter().flat_map(reads) {
+        *counts.entry(position).or_default() += 1;
     }
     counts
 }
@@ -89,14 +89,15 @@ fn short_timeouts(properties: &mut Properties) {
 fn read_to_the_end(producer: &mut Child, members: &[Child]) {
     producer.stop(LIMIT).expect("the producer stops");
     let sent = events(producer, "producer_send_success");
-    let place = |event: &Value| (number(&event["partition"]), number(&event["offset"]));
-    let written: Vec<_> = sent.iter().map(place).collect();
+    let position = |event: &Value| (number(&event["partition"]), number(&event["offset"]));
+    let written: Vec<_> = sent.iter().map(position).collect();
     let missing = || {
         let read = counts(members);
-        written.iter().filter(|place| !read.contains_key(place)).count()
+        written.iter().filter(|position| !read.contains_key(position)).count()
     };
-    wait::until("all records to be read", LIMIT, || (missing() == 0).then_some(()))
-        .unwrap_or_else(|late| panic!("{late}: {} of {} are missing", missing(), written.len()));
+    wait::until("all records to be read", LIMIT, || (missing() == 0).then_some(())).unwrap_or_else(
+        |timeout| panic!("{timeout}: {} of {} are missing", missing(), written.len()),
+    );
 }
 
 #[test]

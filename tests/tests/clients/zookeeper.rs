@@ -150,14 +150,17 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
         let ended = producer.stdin(File::open(file).expect("the file")).output().expect("java");
         assert!(ended.status.success(), "{ended:?}");
     }
-    let read_currently = |line: &str| {
+    let read_with_current_client = |line: &str| {
         let output =
             run_checked("a consumer", &mut current("consumer.ConsoleConsumer", line), LIMIT);
         numbers(&output.expect("the consumer ends"))
     };
     let zookeeper = address(&broker).to_string();
     let mut consumer = old_consumer(&dir, "first", &zookeeper, "--topic logs --from-beginning");
-    assert_eq!(read_currently("--from-beginning --max-messages 100"), Vec::from_iter(0..100));
+    assert_eq!(
+        read_with_current_client("--from-beginning --max-messages 100"),
+        Vec::from_iter(0..100)
+    );
     await_commits(&kafka, "old", 100).await;
     consumer.stop(LIMIT).expect("the consumer ends");
     assert_eq!(numbers(&consumer.output()), Vec::from_iter(0..100));
@@ -165,7 +168,7 @@ async fn a_high_level_consumer_and_a_current_java_client_read_a_topic_that_both_
     // A current consumer takes over the group.
     write(&kafka, &topic, 100..110).await;
     let line = "--group old --from-beginning --max-messages 10";
-    assert_eq!(read_currently(line), Vec::from_iter(100..110));
+    assert_eq!(read_with_current_client(line), Vec::from_iter(100..110));
 }
 
 #[tokio::test]

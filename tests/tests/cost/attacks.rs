@@ -20,10 +20,10 @@ const MEGABYTE: usize = 1 << 20;
 /// of its requests.
 const DELAY_MAX: Duration = Duration::from_millis(90);
 /// The limit for a request's memory and response size, as a multiple of its own size.
-const TIMES_MAX: u64 = 40;
+const AMPLIFICATION_MAX: u64 = 40;
 /// The limit for a request's CPU time, in seconds. A request with quadratic cost takes many
 /// seconds, and any other takes at most a quarter of a second.
-const PROCESSOR_MAX: f64 = 1.0;
+const CPU_SECONDS_MAX: f64 = 1.0;
 /// The number of attempts. On a busy machine any request occasionally takes twice as long, but an
 /// expensive one is slow every time.
 const ATTEMPTS: usize = 5;
@@ -107,7 +107,7 @@ impl AttackTarget {
     fn send(&mut self, name: &str, frame: &[u8]) {
         let mut cost = self.cost_of(frame);
         for _ in 1..ATTEMPTS {
-            if cost.delay < DELAY_MAX && cost.processor < PROCESSOR_MAX {
+            if cost.delay < DELAY_MAX && cost.processor < CPU_SECONDS_MAX {
                 break;
             }
             let again = self.cost_of(frame);
@@ -115,8 +115,8 @@ impl AttackTarget {
             cost.processor = cost.processor.min(again.processor);
         }
         println!("{name}: {} KB, {cost:?}", frame.len() >> 10);
-        let limit = frame.len() as u64 * TIMES_MAX;
-        let takes_long = cost.delay >= DELAY_MAX || cost.processor >= PROCESSOR_MAX;
+        let limit = frame.len() as u64 * AMPLIFICATION_MAX;
+        let takes_long = cost.delay >= DELAY_MAX || cost.processor >= CPU_SECONDS_MAX;
         if takes_long || cost.memory >= limit || cost.answer >= limit {
             self.problems.push(format!("{name}: {cost:?}"));
         }
@@ -127,7 +127,7 @@ impl AttackTarget {
             self.client = RawClient::connect(self.sasl_address);
         }
         let before = forget_peak_bytes(self.broker.pid());
-        let worked = cpu_seconds(self.broker.pid());
+        let cpu_before = cpu_seconds(self.broker.pid());
         let mut answer = 0;
         let delay = self.latency_probe.wait_during(|| match self.attacker {
             Attacker::Unauthenticated => {
@@ -137,7 +137,7 @@ impl AttackTarget {
                 answer = self.client.send(frame).len() as u64
             }
         });
-        let processor = cpu_seconds(self.broker.pid()) - worked;
+        let processor = cpu_seconds(self.broker.pid()) - cpu_before;
         let memory = peak_bytes(self.broker.pid()).saturating_sub(before);
         Cost { delay, processor, memory, answer }
     }

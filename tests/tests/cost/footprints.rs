@@ -79,7 +79,7 @@ pub(super) fn share(caller: Caller, topics: &[String]) -> Request {
 }
 
 pub(super) fn streams(caller: Caller, topics: &[String]) -> Request {
-    let part = Subtopology {
+    let subtopology = Subtopology {
         subtopology_id: text("0"),
         source_topics: topics.iter().map(|name| text(name)).collect(),
         ..Subtopology::default()
@@ -87,7 +87,7 @@ pub(super) fn streams(caller: Caller, topics: &[String]) -> Request {
     let request = Box::new(StreamsGroupHeartbeatRequest {
         process_id: Some(text(&caller.member)),
         rebalance_timeout_ms: 60_000,
-        topology: Some(Topology { epoch: 0, subtopologies: vec![part] }),
+        topology: Some(Topology { epoch: 0, subtopologies: vec![subtopology] }),
         active_tasks: Some(Vec::new()),
         standby_tasks: Some(Vec::new()),
         warmup_tasks: Some(Vec::new()),

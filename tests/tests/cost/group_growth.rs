@@ -111,19 +111,21 @@ impl Host {
     }
 
     /// Returns the number of partitions that each member owns.
-    fn shares(&self) -> Vec<usize> {
+    fn owned_counts(&self) -> Vec<usize> {
         let group = self.coordinator.stored().group(&GROUP.into()).expect("the group exists");
         let consumers = group.consumer.iter().flat_map(|it| it.current.values());
         let share_assignments = group.share().into_iter().flat_map(|it| it.current.values());
-        let streamers = group.streams().into_iter().flat_map(|stream| stream.current.values());
-        let mut shares = Vec::from_iter(consumers.map(|it| it.assigned.len()));
+        let streams_assignments =
+            group.streams().into_iter().flat_map(|stream| stream.current.values());
+        let mut owned_counts = Vec::from_iter(consumers.map(|it| it.assigned.len()));
         for it in share_assignments {
-            shares.push(it.assigned_partitions.iter().map(|topic| topic.partitions.len()).sum());
+            owned_counts
+                .push(it.assigned_partitions.iter().map(|topic| topic.partitions.len()).sum());
         }
-        for it in streamers {
-            shares.push(it.active_tasks.iter().map(|part| part.partitions.len()).sum());
+        for it in streams_assignments {
+            owned_counts.push(it.active_tasks.iter().map(|tasks| tasks.partitions.len()).sum());
         }
-        shares
+        owned_counts
     }
 
     /// Returns whether the targets cover all changes of the group.
@@ -167,7 +169,7 @@ fn form(join: Join, members: u64, owned: usize) -> (Host, isize) {
             host.wait(Duration::from_secs(1));
         }
     });
-    assert_eq!(host.shares(), vec![owned; members as usize]);
+    assert_eq!(host.owned_counts(), vec![owned; members as usize]);
     host.coordinator.check().expect("the invariants hold");
     (host, bytes)
 }

@@ -41,19 +41,19 @@ struct Wait {
     /// The broker's process id.
     broker: u32,
     /// The broker's processor time, in seconds.
-    worked: f64,
+    cpu_time: f64,
 }
 
 impl Wait {
     fn begin(broker: u32) -> Self {
-        Self { began: wait::now(), broker, worked: cpu_seconds(broker) }
+        Self { began: wait::now(), broker, cpu_time: cpu_seconds(broker) }
     }
 
     /// Returns the broker's processor time since the beginning. The clock only caps it, since
     /// several threads may work at once.
     fn delay(self) -> Duration {
-        let worked = (cpu_seconds(self.broker) - self.worked).max(0.0);
-        Duration::from_secs_f64(worked).min(self.began.elapsed())
+        let cpu_time = (cpu_seconds(self.broker) - self.cpu_time).max(0.0);
+        Duration::from_secs_f64(cpu_time).min(self.began.elapsed())
     }
 }
 
@@ -61,13 +61,13 @@ impl LatencyProbe {
     pub(crate) fn start(address: SocketAddr, broker: u32) -> Self {
         let observations = Arc::new(Observations::default());
         let mut client = RawClient::connect(address);
-        let question = frame(12, &MetadataRequest::default().with_topics(None));
+        let request = frame(12, &MetadataRequest::default().with_topics(None));
         let shared = Arc::clone(&observations);
         let probe = move || {
             while !shared.ended.load(Ordering::Relaxed) {
                 let pending = Wait::begin(broker);
                 shared.waits().pending = Some(pending);
-                client.send(&question);
+                client.send(&request);
                 let mut waits = shared.waits();
                 waits.longest = waits.longest.max(pending.delay());
                 waits.pending = None;
@@ -99,7 +99,7 @@ impl Drop for LatencyProbe {
     fn drop(&mut self) {
         self.observations.ended.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            let _its_own_panic_was_told = thread.join();
+            let _panic_already_reported = thread.join();
         }
     }
 }

@@ -32,7 +32,7 @@ const FEW: usize = 200;
 const MANY: usize = 2_200;
 /// The bytes that a request may allocate for each further topic: half a pointer.
 const BYTES_PER_TOPIC: usize = 4;
-/// The broker's other work can only add to a measurement, so the lowest of several counts.
+/// The broker's other work can only add to a measurement, so the test uses the lowest of several.
 const ATTEMPTS: usize = 3;
 /// The attempts for a request that exceeds its limit, and the pause between them, in which that
 /// other work may end.

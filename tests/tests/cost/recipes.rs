@@ -272,10 +272,10 @@ fn groups(sender: &mut impl Sender) {
     });
     sender.every::<SyncGroupRequest>(|version, items| {
         use sync_group_request::SyncGroupRequestAssignment;
-        let share = |name| SyncGroupRequestAssignment::default().with_member_id(name);
+        let assignment = |name| SyncGroupRequestAssignment::default().with_member_id(name);
         let request = SyncGroupRequest::default()
             .with_group_id(GroupId(text("joined")))
-            .with_assignments(items.things(share));
+            .with_assignments(items.things(assignment));
         match version {
             0..=4 => request,
             _ => request

@@ -1,9 +1,9 @@
 //! The cost of the hostile tenant, for a broker that runs in this process so that its heap can be
 //! counted.
 //!
-//! A step is an allocation. If a request with twice the items takes more than three times the
-//! steps, its work is not linear. A loop that allocates nothing takes no steps, so the processor
-//! time has a limit too.
+//! Allocations, which the tests' names and messages call steps, measure the work. If a request with
+//! twice the items makes more than three times the allocations, its work is not linear. A loop that
+//! allocates nothing goes uncounted, so the CPU time has a limit too.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,22 +26,22 @@ const BUDGET: isize = 64 << 20;
 /// The memory that the broker may use beyond the budget: one request may overcommit its memory
 /// pool, and the allocator also counts buffers of connections and the offsets that groups have
 /// committed.
-const ALLOWANCE: isize = 64 << 20;
+const BUDGET_MARGIN: isize = 64 << 20;
 /// The memory that the broker's periodic work and the growth of its buffers may add to the cost of
 /// a request.
 const BYTES_NOISE: usize = 8 << 20;
-/// The steps that the broker's periodic work may add to a measurement.
-const STEPS_NOISE: usize = 20_000;
-/// The steps that an idle broker may take in 300 ms.
-const STEPS_IDLE: usize = 5000;
+/// The allocations that the broker's periodic work may add to a measurement.
+const ALLOCATIONS_NOISE: usize = 20_000;
+/// The allocations that an idle broker may make in 300 ms.
+const ALLOCATIONS_IDLE: usize = 5000;
 /// The bytes of requests that an idle broker may hold. An idle connection keeps its buffer for a
 /// while.
 const REQUEST_BYTES_IDLE: f64 = 500_000.0;
 /// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes
 /// many times as long.
-const PROCESSOR_MAX: f64 = 2.0;
+const CPU_SECONDS_MAX: f64 = 2.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
-const PUSH: Duration = Duration::from_millis(1500);
+const FLOOD_DURATION: Duration = Duration::from_millis(1500);
 /// The time limit for the memory pools to empty. Abandoned members and sessions expire after at
 /// most two minutes.
 const RELEASE_LIMIT: Duration = Duration::from_secs(180);
@@ -64,7 +64,7 @@ fn every_attack_takes_linear_steps_and_releases_its_memory() {
     let mut samples = SAMPLES.to_vec();
     sweep(|sweep, attacks| {
         for attack in attacks {
-            sweep.double(attack, 600);
+            sweep.check_linear(attack, 600);
         }
         if let Some(long) = attacks.iter().find_map(Attack::with_long_names) {
             sweep.check_reservation(&long, 500);
@@ -83,7 +83,7 @@ fn every_attack_takes_linear_steps_and_releases_its_memory() {
 fn no_list_or_pair_of_lists_exceeds_the_budget_or_takes_quadratic_work() {
     sweep(|sweep, attacks| {
         for attack in attacks {
-            sweep.double(attack, 10_000);
+            sweep.check_linear(attack, 10_000);
         }
     });
 }
@@ -136,7 +136,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
 
     let tenant = Tenant::set_up(ports);
     let mut all = tenant.attacks();
-    let quiet = memory_usage(ports).expect("the metrics");
+    let baseline = memory_usage(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), violations: Vec::new() };
     let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
     all.retain(|attacks| attacks.iter().any(|attack| attack.to_string().contains(&wanted)));
@@ -146,7 +146,7 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     }
     let Sweep { tenant, mut violations, .. } = sweep;
     drop(tenant);
-    violations.extend(unreleased(ports, &quiet));
+    violations.extend(unreleased(ports, &baseline));
     runtime.block_on(Box::pin(running.stop()));
     assert!(violations.is_empty(), "\n| attack | variant | violation |\n{}", violations.join("\n"));
 }
@@ -161,13 +161,13 @@ struct Sweep {
 }
 
 impl Sweep {
-    /// Checks that twice the items take about twice the steps. It tries again before it fails,
-    /// since the first request may load state.
-    fn double(&mut self, attack: &Attack, half: usize) {
-        let mut steps = [0; 2];
+    /// Checks that twice the items need about twice the allocations. It tries again before it
+    /// fails, since the first request may load state.
+    fn check_linear(&mut self, attack: &Attack, half: usize) {
+        let mut allocations = [0; 2];
         for _ in 0..3 {
-            steps = [half, 2 * half].map(|limit| self.call(attack, limit));
-            if steps[1] <= 3 * steps[0] + STEPS_NOISE {
+            allocations = [half, 2 * half].map(|limit| self.call(attack, limit));
+            if allocations[1] <= 3 * allocations[0] + ALLOCATIONS_NOISE {
                 return;
             }
             await_idle(self.ports);
@@ -175,18 +175,18 @@ impl Sweep {
         self.record_violation(
             attack,
             "twice the items",
-            &format!("{} steps after {}", steps[1], steps[0]),
+            &format!("{} steps after {}", allocations[1], allocations[0]),
         );
     }
 
-    /// Sends a request and reads its response. Returns the steps that the broker took.
+    /// Sends a request and reads its response. Returns the number of the broker's allocations.
     fn call(&mut self, attack: &Attack, limit: usize) -> usize {
         let request = self.tenant.encode(attack, limit);
         let variant = format!("{limit} items");
-        let steps = heap::allocations();
-        let worked = cpu_seconds(process::id());
+        let allocations = heap::allocations();
+        let cpu_before = cpu_seconds(process::id());
         let mut status = None;
-        self.watch(attack, &variant, |tenant| status = tenant.call(attack, &request));
+        self.check_memory(attack, &variant, |tenant| status = tenant.call(attack, &request));
         if let Some(status @ (400 | 403 | 405 | 413 | 414)) = status {
             self.record_violation(
                 attack,
@@ -194,11 +194,11 @@ impl Sweep {
                 &format!("status {status}: correct the attack's parameters"),
             );
         }
-        let seconds = cpu_seconds(process::id()) - worked;
-        if seconds > PROCESSOR_MAX {
+        let seconds = cpu_seconds(process::id()) - cpu_before;
+        if seconds > CPU_SECONDS_MAX {
             self.record_violation(attack, &variant, &format!("{seconds:.1} s of processor time"));
         }
-        heap::allocations() - steps
+        heap::allocations() - allocations
     }
 
     /// Checks that a request takes no more memory than its tenant is charged for it and for the
@@ -210,9 +210,9 @@ impl Sweep {
         heap::take_peak();
         let before = heap::held();
         self.tenant.call(attack, &request);
-        let taken = heap::take_peak() - before;
-        if taken > (charged + BYTES_NOISE).cast_signed() {
-            let violation = format!("{} MiB, for a charge of {} MiB", taken >> 20, charged >> 20);
+        let used = heap::take_peak() - before;
+        if used > (charged + BYTES_NOISE).cast_signed() {
+            let violation = format!("{} MiB, for a charge of {} MiB", used >> 20, charged >> 20);
             self.record_violation(attack, &format!("{limit} items"), &violation);
         }
     }
@@ -220,7 +220,7 @@ impl Sweep {
     /// Sends many requests, each for a group, member, session or transaction that the tenant never
     /// uses again.
     fn abandon(&mut self, attack: &Attack) {
-        self.watch(attack, "abandoned", |tenant| {
+        self.check_memory(attack, "abandoned", |tenant| {
             for _ in 0..30 {
                 let request = tenant.encode(attack, 1000);
                 tenant.call(attack, &request);
@@ -232,13 +232,14 @@ impl Sweep {
     /// that waits.
     fn never_read(&mut self, attack: &Attack, limit: usize) {
         let request = self.tenant.encode(attack, limit);
-        for (variant, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * PUSH)] {
-            self.watch(attack, &format!("{limit} items, {variant}"), |tenant| {
+        for (variant, fetch) in [("unread", Duration::ZERO), ("behind a fetch", 2 * FLOOD_DURATION)]
+        {
+            self.check_memory(attack, &format!("{limit} items, {variant}"), |tenant| {
                 let mut write_only_connections: Vec<_> = (0..8)
                     .map(|_| tenant.write_only_connection(attack, request.clone(), fetch))
                     .collect();
                 let began = wait::now();
-                while began.elapsed() < PUSH {
+                while began.elapsed() < FLOOD_DURATION {
                     for write_only_connection in write_only_connections.iter_mut() {
                         write_only_connection.push();
                     }
@@ -251,12 +252,12 @@ impl Sweep {
 
     /// Checks the broker's memory during `act`. After a violation, leftover memory does not count
     /// against the later attacks.
-    fn watch(&mut self, attack: &Attack, variant: &str, act: impl FnOnce(&mut Tenant)) {
+    fn check_memory(&mut self, attack: &Attack, variant: &str, act: impl FnOnce(&mut Tenant)) {
         heap::take_peak();
         let before = heap::held() - self.idle;
         act(&mut self.tenant);
         let peak = heap::take_peak() - self.idle;
-        if peak > BUDGET + ALLOWANCE {
+        if peak > BUDGET + BUDGET_MARGIN {
             let violation = format!("{} MiB, from {} MiB before it", peak >> 20, before >> 20);
             self.record_violation(attack, variant, &violation);
             await_idle(self.ports);
@@ -273,28 +274,29 @@ impl Sweep {
 }
 
 /// Waits until the broker has processed the requests of closed connections, so that they do not
-/// count against the next attack. Those that wait for headroom take no steps yet.
+/// count against the next attack. Those that wait for headroom allocate nothing yet.
 fn await_idle(ports: Ports) {
     let _timeout_is_ignored = wait::until("an idle broker", Duration::from_secs(30), || {
         let requests = memory_usage(ports)?[r#"sapwood_memory_pool_bytes{category="requests"}"#];
         let before = heap::allocations();
         wait::pause(Duration::from_millis(300));
-        (requests <= REQUEST_BYTES_IDLE && heap::allocations() - before < STEPS_IDLE).then_some(())
+        (requests <= REQUEST_BYTES_IDLE && heap::allocations() - before < ALLOCATIONS_IDLE)
+            .then_some(())
     });
 }
 
 /// Waits until the memory pools hold no more than they do on a quiet broker. Returns a row for each
 /// category that stays higher.
-fn unreleased(ports: Ports, quiet: &BTreeMap<String, f64>) -> Vec<String> {
+fn unreleased(ports: Ports, baseline: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = vec!["| all | gone | the tenant has no headroom for the metrics |".to_owned()];
-    let _rows_tell = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
+    let _timeout_is_ignored = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
         let mut held = memory_usage(ports)?;
         // The client list remembers a client that has gone, and its groups, transactional ids and
         // producers are stored.
         held.retain(|name, bytes| {
             let is_stored =
                 ["activity", "coordinators", "producers"].iter().any(|it| name.contains(it));
-            !is_stored && *bytes > quiet.get(name).copied().unwrap_or(0.0)
+            !is_stored && *bytes > baseline.get(name).copied().unwrap_or(0.0)
         });
         rows =
             held.iter().map(|(name, bytes)| format!("| all | gone | {name} {bytes} |")).collect();

@@ -155,7 +155,7 @@ fn doctor_warns_before_the_limit_and_then_names_a_remedy_without_a_restart() {
     await_success(&mut tenants.eve, commit, refused);
 }
 
-/// Takes about 95 % of a tenant's memory pool with offsets, which are never evicted.
+/// Fills about 95 % of a tenant's memory pool with offsets, which are never evicted.
 fn use_most_of_the_headroom(client: &mut RawClient) {
     await_success(client, commit, 0);
     for number in 1..54 {
@@ -416,7 +416,8 @@ fn a_tenant_is_charged_for_its_producers_and_a_refusal_keeps_their_order() {
     let mut tenants = Tenants::start();
     tenants.run("topic create other -p 1");
     await_success(&mut tenants.eve, |client, id| produce(client, OTHER, id, 0), 0);
-    // The rest holds fewer than the 100 newest ids of each partition, which are not evicted.
+    // The remaining headroom holds fewer than the 100 newest ids of each partition, which are not
+    // evicted.
     use_most_of_the_headroom(&mut tenants.eve);
     let refused = tenants.exhaust_until(pool_exhausted, begin, 2_000);
     assert_eq!(produce(&mut tenants.eve, LOGS, 0, 1), 0, "a known producer continues");

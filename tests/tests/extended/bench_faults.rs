@@ -18,25 +18,29 @@ struct Network {
     /// The delay of each chunk of a response.
     delay_ms: AtomicU64,
     /// The number of response bytes that still get through.
-    left: AtomicI64,
+    bytes_left: AtomicI64,
 }
 
 impl Network {
-    async fn carry(self: Arc<Self>, client: TcpStream, broker: SocketAddr) -> std::io::Result<()> {
-        let (mut asks, mut hears) = client.into_split();
-        let (mut responses, mut is_asked) = TcpStream::connect(broker).await?.into_split();
-        tokio::spawn(async move { tokio::io::copy(&mut asks, &mut is_asked).await });
+    async fn forward(
+        self: Arc<Self>,
+        client: TcpStream,
+        broker: SocketAddr,
+    ) -> std::io::Result<()> {
+        let (mut client_reader, mut client_writer) = client.into_split();
+        let (mut broker_reader, mut broker_writer) = TcpStream::connect(broker).await?.into_split();
+        tokio::spawn(async move { tokio::io::copy(&mut client_reader, &mut broker_writer).await });
         let mut chunk = vec![0; 1 << 20];
         loop {
-            let length = responses.read(&mut chunk).await?;
+            let length = broker_reader.read(&mut chunk).await?;
             tokio::time::sleep(Duration::from_millis(self.delay_ms.load(Ordering::Relaxed))).await;
-            if self.left.fetch_sub(length as i64, Ordering::Relaxed) < length as i64 {
+            if self.bytes_left.fetch_sub(length as i64, Ordering::Relaxed) < length as i64 {
                 std::future::pending::<()>().await;
             }
             if length == 0 {
                 return Ok(());
             }
-            hears.write_all(&chunk[..length]).await?;
+            client_writer.write_all(&chunk[..length]).await?;
         }
     }
 }
@@ -59,12 +63,12 @@ impl Harness {
         });
         let broker = broker.expect("a broker");
         let network =
-            Arc::new(Network { delay_ms: AtomicU64::new(0), left: AtomicI64::new(i64::MAX) });
-        let between = Arc::clone(&network);
+            Arc::new(Network { delay_ms: AtomicU64::new(0), bytes_left: AtomicI64::new(i64::MAX) });
+        let proxy = Arc::clone(&network);
         let at = broker.address();
         runtime.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(Arc::clone(&between).carry(client, at));
+                tokio::spawn(Arc::clone(&proxy).forward(client, at));
             }
         });
         Self { broker, network, dir: TempDir::new().expect("a directory"), _runtime: runtime }
@@ -79,8 +83,8 @@ impl Harness {
 
     /// Writes three megabytes, in verifiable records of 1,000 bytes.
     fn fill(&self) {
-        let made = ["produce", "-t", "t", "-p", "3", "-n", "3000", "-s", "1000", "--verify"];
-        let output = self.bench(&made);
+        let produce = ["produce", "-t", "t", "-p", "3", "-n", "3000", "-s", "1000", "--verify"];
+        let output = self.bench(&produce);
         assert_eq!(output.code, Some(0), "{}", output.err);
     }
 }
@@ -95,10 +99,10 @@ fn consumers_work_when_responses_take_longer_than_a_poll() {
     let harness = Harness::set();
     harness.fill();
     harness.network.delay_ms.store(150, Ordering::Relaxed);
-    for how in [&["--assign"][..], &["-g", "readers"]] {
+    for mode in [&["--assign"][..], &["-g", "readers"]] {
         let output =
-            harness.bench(&[&["consume", "-t", "t", "-n", "3000", "--verify"][..], how].concat());
-        assert_eq!(output.code, Some(0), "{how:?}: {}{}", output.out, output.err);
+            harness.bench(&[&["consume", "-t", "t", "-n", "3000", "--verify"][..], mode].concat());
+        assert_eq!(output.code, Some(0), "{mode:?}: {}{}", output.out, output.err);
         assert!(output.out.contains("3000 verified, 0 lost, "), "{}", output.out);
     }
 }
@@ -107,7 +111,7 @@ fn consumers_work_when_responses_take_longer_than_a_poll() {
 fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
     let harness = Harness::set();
     harness.fill();
-    harness.network.left.store(1_500_000, Ordering::Relaxed);
+    harness.network.bytes_left.store(1_500_000, Ordering::Relaxed);
     let line = ["consume", "-t", "t", "--assign", "--verify", "--idle-timeout", "2s"];
     let output = harness.bench(&[&line[..], &["-X", "max.partition.fetch.bytes=100000"]].concat());
     assert_eq!(output.code, Some(1), "{}", output.out);

@@ -209,8 +209,8 @@ fn partitions_that_do_not_fit_take_turns_and_are_not_visited_meanwhile() {
     assert_eq!(served(&session.poll()), [0]);
     let before = metric(&broker, PARTITION_CHECKS);
     // The consumer never advances, so every partition always has records.
-    let turns: Vec<i32> = (0..20).flat_map(|_| served(&session.poll())).collect();
-    assert_eq!(turns, Vec::from_iter((1..20).chain([0])));
+    let served_order: Vec<i32> = (0..20).flat_map(|_| served(&session.poll())).collect();
+    assert_eq!(served_order, Vec::from_iter((1..20).chain([0])));
     assert_eq!(metric(&broker, PARTITION_CHECKS), before + 40.0);
 }
 

@@ -155,10 +155,10 @@ fn incomplete_frames_use_no_more_memory_than_was_sent() {
     let mut target = AttackTarget::begin();
     // Some clients announce a megabyte and send half of it. Others announce the largest possible
     // frame, and send almost nothing.
-    let promises = (0..300)
+    let partial_frames = (0..300)
         .map(|_| half_frame(1 << 20, 1 << 19))
         .chain((0..300).map(|_| half_frame(100 << 20, 1 << 10)));
-    let held: Vec<TcpStream> = promises
+    let held: Vec<TcpStream> = partial_frames
         .map(|bytes| {
             let mut stream = target.connect();
             // A broker with a memory budget stops reading before all connections have sent their
@@ -184,8 +184,8 @@ fn half_frame(declared_size: i32, sent: usize) -> Vec<u8> {
 #[test]
 fn clients_that_never_read_block_only_themselves() {
     let mut target = AttackTarget::begin();
-    let question = frame(18, 0, false, &[]);
-    let many = question.repeat(2_000);
+    let request = frame(18, 0, false, &[]);
+    let many = request.repeat(2_000);
     let held: Vec<TcpStream> = (0..50)
         .map(|_| {
             let mut stream = target.connect();

@@ -65,19 +65,19 @@ impl Fixture {
         }
     }
 
-    fn visits(&self) -> f64 {
+    fn partition_checks(&self) -> f64 {
         let samples = Samples::of(self.http).expect("the metrics");
         samples.get("sapwood_maintenance_partition_checks_total").expect("the number of visits")
     }
 
-    /// Waits until the periodic tasks have visited the partitions, and then left them alone for a
+    /// Waits until the periodic tasks have checked the partitions, and then left them alone for a
     /// second.
     async fn await_quiet(&self) {
         let started = wait::now();
         loop {
-            let before = self.visits();
+            let before = self.partition_checks();
             sleep(Duration::from_secs(1)).await;
-            if before > 0.0 && self.visits() <= before {
+            if before > 0.0 && self.partition_checks() <= before {
                 return;
             }
             assert!(started.elapsed() < LIMIT, "idle partitions are still visited");
@@ -99,19 +99,19 @@ async fn a_busy_topic_causes_no_visits_to_idle_ones() {
     let busy = NewTopic::new("team.busy").config("retention.bytes", "0");
     let busy = fixture.written(busy, 1, 0).await;
 
-    // The visits that follow the writes must end. Each try contains a pass of retention.
+    // The checks that follow the writes must end. Each attempt includes a pass of retention.
     let started = wait::now();
     loop {
-        let before = fixture.visits();
+        let before = fixture.partition_checks();
         fixture.write(&busy, 1, 0).await;
         fixture.await_empty(&busy).await;
         sleep(Duration::from_secs(1)).await;
-        let visits = fixture.visits() - before;
-        assert!(visits > 0.0, "the busy partition counts");
-        if visits < f64::from(IDLE_PARTITIONS) {
+        let partition_checks = fixture.partition_checks() - before;
+        assert!(partition_checks > 0.0, "the busy partition counts");
+        if partition_checks < f64::from(IDLE_PARTITIONS) {
             break;
         }
-        assert!(started.elapsed() < LIMIT, "one record has caused {visits} visits");
+        assert!(started.elapsed() < LIMIT, "one record has caused {partition_checks} visits");
     }
 }
 
@@ -147,20 +147,23 @@ async fn a_longer_retention_of_the_cluster_causes_no_visits_to_idle_logs() {
     let fixture = Fixture::start();
     fixture.written(NewTopic::new("idle"), IDLE_PARTITIONS, 0).await;
 
-    // The visits that follow the writes must end. Each try lengthens the retention.
+    // The checks that follow the writes must end. Each attempt lengthens the retention.
     let started = wait::now();
     for days in 8..=i64::from(u16::MAX) {
-        let before = fixture.visits();
+        let before = fixture.partition_checks();
         let longer = ConfigChange::Set((days * 86_400_000).to_string());
         let cluster = Resource::Broker(None);
         let change = [("log.retention.ms".to_owned(), longer)];
         fixture.client.admin().alter_configs(&cluster, &change, false).await.expect("the change");
         sleep(Duration::from_secs(1)).await;
-        let visits = fixture.visits() - before;
-        if visits < f64::from(IDLE_PARTITIONS) {
+        let partition_checks = fixture.partition_checks() - before;
+        if partition_checks < f64::from(IDLE_PARTITIONS) {
             break;
         }
-        assert!(started.elapsed() < LIMIT, "a longer retention has caused {visits} visits");
+        assert!(
+            started.elapsed() < LIMIT,
+            "a longer retention has caused {partition_checks} visits"
+        );
     }
 }
 
@@ -172,16 +175,16 @@ async fn a_new_topic_causes_no_visits_to_the_others_of_its_storage_quota() {
     fixture.client.admin().alter_quotas(&all_topics, &quota).await.expect("the quota");
     fixture.written(NewTopic::new("team.idle"), IDLE_PARTITIONS, 0).await;
 
-    // The visits that follow the writes must end. Each try contains a pass over the quotas.
+    // The checks that follow the writes must end. Each attempt includes a pass over the quotas.
     let started = wait::now();
     for number in 0..u16::MAX {
-        let before = fixture.visits();
+        let before = fixture.partition_checks();
         fixture.written(NewTopic::new(format!("team.new{number}")), 1, 0).await;
         sleep(Duration::from_secs(1)).await;
-        let visits = fixture.visits() - before;
-        if visits < f64::from(IDLE_PARTITIONS) {
+        let partition_checks = fixture.partition_checks() - before;
+        if partition_checks < f64::from(IDLE_PARTITIONS) {
             break;
         }
-        assert!(started.elapsed() < LIMIT, "a new topic has caused {visits} visits");
+        assert!(started.elapsed() < LIMIT, "a new topic has caused {partition_checks} visits");
     }
 }

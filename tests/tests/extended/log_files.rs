@@ -52,8 +52,8 @@ async fn the_logs_of_a_running_broker_can_be_verified() {
 
 #[tokio::test]
 async fn every_kind_of_file_is_dumped_as_text_and_json() {
-    let kept = StoppedLog::stopped().await;
-    let segment = kept.subdir.join(format!("{FIRST}.log"));
+    let stopped_log = StoppedLog::stopped().await;
+    let segment = stopped_log.subdir.join(format!("{FIRST}.log"));
     let lines = json_lines(&["dump", "-o", "json", "--print-data-log"], &segment);
     assert_eq!((&lines[0]["kind"], &lines[0]["is_valid"]), (&"batch".into(), &true.into()));
     assert_eq!((&lines[1]["offset"], &lines[1]["key"]), (&0.into(), &"0".into()));
@@ -61,7 +61,7 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
     let some = json_lines(&["dump", "-o", "json", "--max-bytes", "40000"], &segment);
     assert!(!some.is_empty() && some.len() < lines.len() && some[0] == lines[0]);
 
-    let (code, printed) = log(&["dump", "--deep-iteration"], &kept.subdir);
+    let (code, printed) = log(&["dump", "--deep-iteration"], &stopped_log.subdir);
     assert_eq!(code, Some(0), "{printed}");
     for words in [
         "batch 0..",
@@ -76,7 +76,7 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
         assert!(printed.contains(words), "{words:?} is missing from\n{printed}");
     }
 
-    let dir = kept.subdir.parent().expect("the log dir");
+    let dir = stopped_log.subdir.parent().expect("the log dir");
     let all = json_lines(&["dump", "-o", "json", "--offsets-decoder"], dir);
     let commits: Vec<_> = all
         .iter()
@@ -105,35 +105,37 @@ async fn a_trimmed_log_is_intact() {
 
 #[tokio::test]
 async fn a_missing_segment_is_reported() {
-    let kept = StoppedLog::stopped().await;
-    let files = std::fs::read_dir(&kept.subdir).expect("the directory").flatten();
+    let stopped_log = StoppedLog::stopped().await;
+    let files = std::fs::read_dir(&stopped_log.subdir).expect("the directory").flatten();
     let mut segments: Vec<_> = files.map(|file| file.path()).collect();
     segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     segments.sort();
     std::fs::remove_file(&segments[1]).expect("the middle segment");
-    let (code, printed) = log(&["verify"], &kept.subdir);
+    let (code, printed) = log(&["verify"], &stopped_log.subdir);
     assert!(code != Some(0) && printed.contains("up to this segment are missing"), "{printed}");
 }
 
 #[tokio::test]
 async fn files_are_printed_in_every_suitable_format() {
-    let kept = StoppedLog::stopped().await;
+    let stopped_log = StoppedLog::stopped().await;
     let printed = |arguments: &[&str], path: &Path| {
         let (code, printed) = log(arguments, path);
         assert_eq!(code, Some(0), "{arguments:?}: {printed}");
         printed
     };
-    let subdir = kept.subdir.display();
-    assert_eq!(printed(&["verify", "-o", "name"], &kept.subdir), format!("{subdir}\n"));
-    let csv = printed(&["verify", "--output", "csv"], &kept.subdir);
+    let subdir = stopped_log.subdir.display();
+    assert_eq!(printed(&["verify", "-o", "name"], &stopped_log.subdir), format!("{subdir}\n"));
+    let csv = printed(&["verify", "--output", "csv"], &stopped_log.subdir);
     let columns =
         "directory,segments,batches,records,bytes,holes,first_offset,last_offset,problems\n";
     assert!(csv.starts_with(&format!("{columns}{subdir},3,")), "{csv}");
     assert!(csv.ends_with(",0,0,1199,0\n"), "{csv}");
-    assert!(printed(&["verify", "--format", "yaml"], &kept.subdir).starts_with("ok: true\n"));
-    assert!(printed(&["verify", "-o", "wide"], &kept.subdir).ends_with(": ok\n"));
+    assert!(
+        printed(&["verify", "--format", "yaml"], &stopped_log.subdir).starts_with("ok: true\n")
+    );
+    assert!(printed(&["verify", "-o", "wide"], &stopped_log.subdir).ends_with(": ok\n"));
 
-    let epochs = kept.subdir.join("leader-epoch-checkpoint");
+    let epochs = stopped_log.subdir.join("leader-epoch-checkpoint");
     let heading = format!("{}\n", epochs.display());
     let words = "  epoch 0 from offset 0\n";
     assert_eq!(printed(&["dump", "-o", "wide"], &epochs), format!("{heading}{words}"));
@@ -150,25 +152,25 @@ async fn files_are_printed_in_every_suitable_format() {
 
 #[tokio::test]
 async fn verify_reports_what_is_damaged_and_where() {
-    let kept = StoppedLog::stopped().await;
+    let stopped_log = StoppedLog::stopped().await;
     let name = |suffix: &str| format!("{FIRST}.{suffix}");
-    let (code, printed) = kept.after_damage(|_| ());
+    let (code, printed) = stopped_log.after_damage(|_| ());
     assert_eq!(code, Some(0), "{printed}");
 
-    let at = second_batch(&kept.subdir.join(name("log")));
-    let (code, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 100, b"damaged"));
+    let at = second_batch(&stopped_log.subdir.join(name("log")));
+    let (code, printed) = stopped_log
+        .after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 100, b"damaged"));
     assert_eq!(code, Some(1), "{printed}");
     assert!(printed.contains(&format!("{}, byte {at}, offset ", name("log"))), "{printed}");
     assert!(printed.contains("the batch's checksum is "), "{printed}");
     assert!(printed.ends_with("error: 1 problem was found\n"), "{printed}");
 
     let (_, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 16, &[7]));
+        stopped_log.after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 16, &[7]));
     assert!(printed.contains(&format!("byte {at}: unsupported record format 7;")), "{printed}");
     assert!(printed.contains("bytes from here on cannot be read"), "{printed}");
 
-    let (_, printed) = kept.after_damage(|subdir| {
+    let (_, printed) = stopped_log.after_damage(|subdir| {
         let file = subdir.join(name("log"));
         let torn = fs::File::options().write(true).open(file).expect("the segment");
         torn.set_len(at + 1000).expect("truncate the file");
@@ -179,34 +181,34 @@ async fn verify_reports_what_is_damaged_and_where() {
     );
 
     // The checksum of a batch does not cover its leader epoch.
-    let (_, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 12, &[0, 0, 0, 5]));
+    let (_, printed) = stopped_log
+        .after_damage(|subdir| overwrite(&subdir.join(name("log")), at + 12, &[0, 0, 0, 5]));
     assert!(printed.contains("a batch of leader epoch 0 follows one of epoch 5"), "{printed}");
     assert!(printed.contains("leader-epoch-checkpoint, offset "), "{printed}");
 
     let (_, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("log")), at, &[0; 8]));
+        stopped_log.after_damage(|subdir| overwrite(&subdir.join(name("log")), at, &[0; 8]));
     assert!(printed.contains("a batch begins at offset 0, after one that ends at "), "{printed}");
 
     let (_, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("index")), 4, &[0, 0, 0, 1]));
+        stopped_log.after_damage(|subdir| overwrite(&subdir.join(name("index")), 4, &[0, 0, 0, 1]));
     assert!(printed.contains("entry 0: no batch begins at byte 1 of the segment"), "{printed}");
 
     let (_, printed) =
-        kept.after_damage(|subdir| overwrite(&subdir.join(name("timeindex")), 0, &[0; 8]));
+        stopped_log.after_damage(|subdir| overwrite(&subdir.join(name("timeindex")), 0, &[0; 8]));
     assert!(printed.contains("entry 0: the latest timestamp up to offset "), "{printed}");
 }
 
 #[tokio::test]
 async fn verify_reports_damaged_and_missing_small_files() {
-    let kept = StoppedLog::stopped().await;
-    let (code, printed) = kept.after_damage(|subdir| {
+    let stopped_log = StoppedLog::stopped().await;
+    let (code, printed) = stopped_log.after_damage(|subdir| {
         fs::remove_file(subdir.join("leader-epoch-checkpoint")).expect("the file existed");
     });
     assert_eq!(code, Some(1), "{printed}");
     assert!(printed.contains("leader-epoch-checkpoint: the file is missing"), "{printed}");
 
-    let (_, printed) = kept.after_damage(|subdir| {
+    let (_, printed) = stopped_log.after_damage(|subdir| {
         let files = fs::read_dir(subdir).expect("the directory").flatten();
         let mut snapshots = files.map(|entry| entry.path());
         let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "snapshot");
@@ -219,7 +221,7 @@ async fn verify_reports_damaged_and_missing_small_files() {
     assert!(printed.contains("partition.metadata: "), "{printed}");
     assert!(printed.contains(".txnindex: 33 bytes are not a multiple"), "{printed}");
 
-    let dir = kept.subdir.parent().expect("the log dir");
+    let dir = stopped_log.subdir.parent().expect("the log dir");
     fs::write(dir.join("recovery-point-offset-checkpoint"), "0\n9\n").expect("written");
     let (code, printed) = log(&["verify"], dir);
     assert_eq!(code, Some(1), "{printed}");

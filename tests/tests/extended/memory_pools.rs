@@ -27,7 +27,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 const BUDGET: usize = 16 << 20;
 const LOGS: &str = "logs";
 /// The settings with which Ada has no permission.
-const GUARDED: [(&str, &str); 2] =
+const WITH_ACLS: [(&str, &str); 2] =
     [("authorizer.class.name", AUTHORIZER), ("super.users", "User:ANONYMOUS")];
 
 struct Fixture {
@@ -167,7 +167,7 @@ async fn small_waiting_fetches_of_many_connections_stop_at_the_memory_limit_of_t
     assert!(held < 0.6 * BUDGET as f64, "the requests hold {held} bytes");
 }
 
-/// Each of these took three times its charge, so that many connections killed a small broker.
+/// Each of these used three times its charge, so that many connections killed a small broker.
 #[tokio::test]
 async fn tiny_pipelined_fetches_are_charged_what_they_allocate() {
     let it = Fixture::start(0, &[("client.memory.max.bytes", "1073741824")]).await;
@@ -181,8 +181,8 @@ async fn tiny_pipelined_fetches_are_charged_what_they_allocate() {
     let held = || it.metric("sapwood_memory_pool_bytes{category=\"requests\"}");
     let is_charged = || (held() > 200.0 * 250.0 * 3_000.0).then_some(());
     wait::until("the charges", LIMIT, is_charged).expect("each fetch has its overhead");
-    let taken = resident_bytes(it.broker.pid()) - before;
-    assert!((taken as f64) < 1.25 * held(), "{taken} bytes are taken, and {} charged", held());
+    let used = resident_bytes(it.broker.pid()) - before;
+    assert!((used as f64) < 1.25 * held(), "{used} bytes are taken, and {} charged", held());
 }
 
 #[tokio::test]
@@ -266,7 +266,7 @@ async fn unread_copies_of_a_huge_batch_stop_at_the_memory_limit_of_their_tenant(
     assert!(records.is_some_and(|records| records.len() > 8_000_000));
 }
 
-/// They got each other disconnected, again and again.
+/// Regression: such readers repeatedly caused each other's connections to be closed.
 #[tokio::test]
 async fn slow_readers_of_a_huge_record_take_turns_and_stay_connected() {
     const RECORD_BYTES: usize = 12_000_000;
@@ -321,7 +321,7 @@ fn replication_continues_while_clients_at_the_same_address_have_no_headroom() {
 
 #[tokio::test]
 async fn a_user_without_permissions_cannot_fill_the_memory_with_extensions() {
-    let it = Fixture::start(1, &GUARDED).await;
+    let it = Fixture::start(1, &WITH_ACLS).await;
     let request = frame(0, &DescribeBacklogs { groups: vec![String::new(); 150_000] });
     let before = resident_bytes(it.broker.pid());
     let mut streams = [(); 100].map(|()| it.ada().into_stream());
@@ -337,7 +337,7 @@ async fn a_user_without_permissions_cannot_fill_the_memory_with_extensions() {
 
 #[tokio::test]
 async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node() {
-    let it = Fixture::start(1, &GUARDED).await;
+    let it = Fixture::start(1, &WITH_ACLS).await;
     let offsets = (0..1_000_000).collect();
     let partitions = vec![CommittedOffsets { topic: LOGS.into(), partition: 0, offsets }];
     let refused = it.ada().call(0, &DescribeUnreadRecords { partitions });
@@ -349,7 +349,7 @@ async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node()
 /// 300 MB that had been freed.
 #[tokio::test]
 async fn logins_to_the_console_start_no_threads() {
-    let it = Fixture::start(1, &[GUARDED[0], ("super.users", "User:ANONYMOUS;User:ada")]).await;
+    let it = Fixture::start(1, &[WITH_ACLS[0], ("super.users", "User:ANONYMOUS;User:ada")]).await;
     let tasks = format!("/proc/{}/task", it.broker.pid());
     let threads = || std::fs::read_dir(&tasks).expect("the threads").count();
     let before = threads();
@@ -381,7 +381,7 @@ async fn an_extension_with_huge_lists_is_not_decoded() {
 /// The overcommit let any request run, and 104 MB of names took 440 MB.
 #[tokio::test]
 async fn a_request_whose_names_cost_more_than_the_budget_gets_one_error() {
-    let it = Fixture::start(0, &GUARDED).await;
+    let it = Fixture::start(0, &WITH_ACLS).await;
     let errors = |count: usize| -> Vec<i16> {
         let keys = (0..count).map(|number| StrBytes::from_string(format!("{number:0>5500}")));
         let request = FindCoordinatorRequest::default().with_coordinator_keys(keys.collect());
@@ -394,7 +394,7 @@ async fn a_request_whose_names_cost_more_than_the_budget_gets_one_error() {
 /// The broker replaces each invalid byte with three, in a copy of the whole request.
 #[tokio::test]
 async fn a_huge_request_with_invalid_text_is_not_copied() {
-    let it = Fixture::start(0, &GUARDED).await;
+    let it = Fixture::start(0, &WITH_ACLS).await;
     let is_answered = |count: usize| {
         let keys = vec![StrBytes::from_string("k".repeat(5000)); count];
         let mut request = frame(4, &FindCoordinatorRequest::default().with_coordinator_keys(keys));

@@ -101,7 +101,7 @@ fn one_broker_lists_each_partition_even_without_a_leader() {
     };
     let is_leaderless = || (leaders("alone") == [Some(-1.0), None]).then_some(());
     wait::until("the loss of the leader", LIMIT, is_leaderless)
-        .unwrap_or_else(|late| panic!("{late:?}: {:?}", leaders("alone")));
+        .unwrap_or_else(|timeout| panic!("{timeout:?}: {:?}", leaders("alone")));
     let is_listed_once = || (leaders("shared").iter().flatten().count() == 1).then_some(());
     wait::until("one broker to list the partition", LIMIT, is_listed_once).expect("in time");
 }

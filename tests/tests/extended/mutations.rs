@@ -9,9 +9,9 @@ use sapwood_tests::sim::mutations;
 fn every_mutation_still_fits_the_source() {
     for mutation in mutations() {
         let source = fs::read_to_string(workspace().join(mutation.file)).expect("the file exists");
-        let places = source.matches(&mutation.text()).count();
+        let occurrences = source.matches(&mutation.text()).count();
         assert_eq!(
-            places,
+            occurrences,
             1,
             "{}: {:?} in {}",
             mutation.description,

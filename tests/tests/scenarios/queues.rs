@@ -24,12 +24,12 @@ const CASES: [&str; 15] = [
 ];
 
 /// Runs the first seeds, and checks that each case occurs at least this often.
-fn check_first(seeds: u64, least: u32) {
+fn check_first(seeds: u64, min_count: u32) {
     let Some(counts) = check_seeds("queues_hand_out_work", &(0..seeds), Partial(Queues)) else {
         return;
     };
     for case in CASES {
-        assert!(counts.get(case) >= Some(&least), "{case} is too rare: {counts:?}");
+        assert!(counts.get(case) >= Some(&min_count), "{case} is too rare: {counts:?}");
     }
 }
 

@@ -120,7 +120,9 @@ impl Deployment {
                 .then(|| doctor(&self.at()))
                 .filter(|rows| has_all(&rows.join("\n"), in_doctor))
         });
-        rows.unwrap_or_else(|late| panic!("{late}: {in_overview:?} {:#?}", doctor(&self.at())))
+        rows.unwrap_or_else(|timeout| {
+            panic!("{timeout}: {in_overview:?} {:#?}", doctor(&self.at()))
+        })
     }
 
     /// Runs the first command that `doctor` suggests for a finding, with more arguments.

@@ -263,14 +263,14 @@ fn clients_resume_after_a_cut_in_one_direction() {
 #[ignore = "soak tier"]
 fn kafka_is_measured_under_the_same_network_partitions() {
     let kafka = KafkaRelease::install("4.3.1").expect("Kafka's jars");
-    let cuts = [
+    let cases = [
         (Extent::OneBroker, Filter::Drop),
         (Extent::OneBroker, Filter::LargePackets),
         (Extent::TwoOfFiveBrokers, Filter::Drop),
         (Extent::TwoOfFiveBrokers, Filter::BrokerPort),
         (Extent::OneLink, Filter::Reject),
     ];
-    for (extent, filter) in cuts {
+    for (extent, filter) in cases {
         let launch = |properties: &Properties| {
             kafka.format(properties, &[])?;
             kafka.launch(properties)

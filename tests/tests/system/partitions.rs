@@ -59,17 +59,17 @@ fn survives_network_partition(flows: impl FnOnce(&ChaosTest) -> BTreeSet<Flow>) 
 #[test]
 #[ignore = "slow: waits for a session timeout on three machines"]
 fn a_leader_that_can_only_receive_is_replaced() {
-    let is_sent =
+    let outbound =
         |chaos_test: &ChaosTest| chaos_test.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
-    survives_network_partition(is_sent);
+    survives_network_partition(outbound);
 }
 
 #[test]
 fn a_leader_that_can_only_send_is_replaced() {
-    let comes = |chaos_test: &ChaosTest| {
+    let inbound = |chaos_test: &ChaosTest| {
         chaos_test.others(LEADER).iter().map(|from| (*from, LEADER)).collect()
     };
-    survives_network_partition(comes);
+    survives_network_partition(inbound);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn partitions_on_a_full_disk_are_led_by_other_brokers() {
     chaos_test.end();
 }
 
-const CONSOLES: u16 = 9644;
+const HTTP_PORT: u16 = 9644;
 
 /// Like [`with_two_log_dirs`], with the metadata log in the second directory, and with a metrics
 /// page.
@@ -154,7 +154,7 @@ fn with_one_disk_for_partitions_alone(host: Host, properties: &mut Properties) {
         .set("metadata.log.dir", &second)
         .set("log.retention.check.interval.ms", "500")
         .set("log.flush.offset.checkpoint.interval.ms", "500")
-        .set("http.listener", &format!("{}:{CONSOLES}", host.ip()));
+        .set("http.listener", &format!("{}:{HTTP_PORT}", host.ip()));
 }
 
 /// Three brokers with a few idle topics. Broker 1 leads all their partitions, and broker 2 has a
@@ -174,8 +174,9 @@ impl Idle {
             Self::create(&lab, topic, "1:2:3", "retention.ms=-1");
         }
         let data = lab.machines[1].disk.path().join("data");
-        let is_there = |topic: &&str| lab.clients.run(|| data.join(format!("{topic}-0")).exists());
-        let topic = Self::TOPICS.into_iter().find(is_there).expect("topics on both disks");
+        let is_on_disk =
+            |topic: &&str| lab.clients.run(|| data.join(format!("{topic}-0")).exists());
+        let topic = Self::TOPICS.into_iter().find(is_on_disk).expect("topics on both disks");
         let idle = Self { lab, topic };
         for topic in Self::TOPICS {
             idle.write(topic);
@@ -197,13 +198,13 @@ impl Idle {
         wait::until("a record to be acknowledged", FAILOVER_MAX, || {
             (write(&mut client, topic) == 0).then_some(())
         })
-        .unwrap_or_else(|late| panic!("{topic}: {late}"));
+        .unwrap_or_else(|timeout| panic!("{topic}: {timeout}"));
     }
 
     /// The sum of a metric over all brokers.
     fn sum(&self, metric: &str) -> f64 {
         let of = |host: Host| {
-            let samples = self.lab.clients.run(|| Samples::of((host.ip(), CONSOLES).into()));
+            let samples = self.lab.clients.run(|| Samples::of((host.ip(), HTTP_PORT).into()));
             samples.expect("the page of metrics").get(metric).expect(metric)
         };
         self.lab.machines.iter().map(|machine| of(machine.host)).sum()

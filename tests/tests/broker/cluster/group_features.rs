@@ -50,12 +50,12 @@ async fn a_downgrade_keeps_the_progress_of_groups_and_never_ends_dead_letters() 
     set(&client, WORKERS, EARLIEST).await;
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "dlq.jobs")).await;
     write(&client, &jobs, 3).await;
-    Worker::gets(&client, &jobs, &[0, 1, 2]).await.leave(Release, &[1]).await;
+    Worker::acquire(&client, &jobs, &[0, 1, 2]).await.leave(Release, &[1]).await;
     let refusal = change(&client, [1, 1], UpgradeType::SafeDowngrade).await.expect_err("letters");
     assert!(refusal.contains("group \"workers\" has errors.deadletterqueue"), "{refusal}");
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "")).await;
     change(&client, [0, 0], UpgradeType::SafeDowngrade).await.expect("a downgrade");
     assert_disabled(&client).await;
     run_sapwood(&address.to_string(), "cluster upgrade --yes").expect("an upgrade");
-    Worker::gets(&client, &jobs, &[1]).await.leave(Release, &[]).await;
+    Worker::acquire(&client, &jobs, &[1]).await.leave(Release, &[]).await;
 }

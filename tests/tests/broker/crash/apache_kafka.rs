@@ -27,20 +27,20 @@ fn log_dirs_of_apache_kafka_are_refused_and_left_unchanged() {
     let fixtures = workspace().join("storage/tests/fixtures");
     for name in DIRS {
         let dir = tempfile::tempdir().expect("a directory");
-        let kafkas = dir.path().join("kafka");
+        let kafka_dir = dir.path().join("kafka");
         let other = dir.path().join("other");
-        copy(&fixtures.join("kafka-dirs").join(name), &kafkas);
-        copy(&fixtures.join("kafka-4.3.1/plain-0"), &kafkas.join("plain-0"));
-        let before = contents(&kafkas);
-        let [kafkas_dir, other_dir] = [&kafkas, &other].map(|path| path.display().to_string());
+        copy(&fixtures.join("kafka-dirs").join(name), &kafka_dir);
+        copy(&fixtures.join("kafka-4.3.1/plain-0"), &kafka_dir.join("plain-0"));
+        let before = contents(&kafka_dir);
+        let [kafka_path, other_path] = [&kafka_dir, &other].map(|path| path.display().to_string());
         for (log_dir, metadata_log_dir) in
-            [(&kafkas_dir, &kafkas_dir), (&kafkas_dir, &other_dir), (&other_dir, &kafkas_dir)]
+            [(&kafka_path, &kafka_path), (&kafka_path, &other_path), (&other_path, &kafka_path)]
         {
             let mut properties = Properties::alone(dir.path());
             properties.set("log.dirs", log_dir).set("metadata.log.dir", metadata_log_dir);
             let output = refused(&properties);
-            assert!(output.contains(&format!("{kafkas_dir} belongs to Apache Kafka")), "{output}");
-            assert!(contents(&kafkas) == before, "{name}: Kafka's files have changed");
+            assert!(output.contains(&format!("{kafka_path} belongs to Apache Kafka")), "{output}");
+            assert!(contents(&kafka_dir) == before, "{name}: Kafka's files have changed");
             assert!(!other.exists(), "{name}: another directory was created");
         }
     }

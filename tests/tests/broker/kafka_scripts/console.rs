@@ -47,7 +47,7 @@ impl Shell {
     }
 
     /// Runs a line that must succeed, and returns its output.
-    fn ran(&self, line: &str) -> String {
+    fn run_ok(&self, line: &str) -> String {
         let (code, output) = self.run(line);
         assert_eq!(code, Some(0), "{line}: {output}");
         output
@@ -56,19 +56,19 @@ impl Shell {
     /// Starts a line whose input is a pipe that stays open.
     fn start_with_input(&self, line: &str) -> (Child, File) {
         let pipe = NamedTempFile::new_in(self.dir.path()).expect("a name").path().to_owned();
-        self.ran(&format!("mkfifo {}", pipe.display()));
+        self.run_ok(&format!("mkfifo {}", pipe.display()));
         // Opening the pipe for reading and writing does not wait for the other side.
         let input = File::options().read(true).write(true).open(&pipe).expect("the pipe opens");
         (self.start(&format!("{line} < {}", pipe.display())), input)
     }
 
     fn records(&self, topic: &str) -> usize {
-        self.ran(&format!("sapwood topic consume {topic} -e")).lines().count()
+        self.run_ok(&format!("sapwood topic consume {topic} -e")).lines().count()
     }
 
     /// The number of records that a group has not read yet.
     fn lag(&self, group: &str) -> String {
-        let output = self.ran(&format!("sapwood group lag {group} -o csv --no-headers"));
+        let output = self.run_ok(&format!("sapwood group lag {group} -o csv --no-headers"));
         output.split(',').nth(4).unwrap_or_default().to_owned()
     }
 }
@@ -78,8 +78,8 @@ fn records_that_could_not_be_printed_are_not_committed() {
     // Previously, the console consumer read the whole topic although its output was full, and never
     // ended. Both tools committed everything.
     let shell = Shell::new();
-    shell.ran("sapwood topic create t -p 1");
-    shell.ran("seq 5 | sapwood topic produce t");
+    shell.run_ok("sapwood topic create t -p 1");
+    shell.run_ok("seq 5 | sapwood topic produce t");
     let (code, output) = shell.run("sapwood topic consume t -g ours > /dev/full");
     assert_eq!(
         (code, output.contains("cannot write to standard output")),
@@ -96,14 +96,14 @@ fn records_that_could_not_be_printed_are_not_committed() {
 #[test]
 fn a_consumer_exits_when_its_output_is_closed_even_without_new_records() {
     let shell = Shell::new();
-    shell.ran("sapwood topic create t -p 1");
-    shell.ran("seq 5 | sapwood topic produce t");
+    shell.run_ok("sapwood topic create t -p 1");
+    shell.run_ok("seq 5 | sapwood topic produce t");
     for line in [
         "sapwood topic consume t",
         "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning",
     ] {
-        let output =
-            shell.ran(&format!("sh -c '{{ timeout 50 {line}; echo code $? >&2; }} | head -n 2'"));
+        let output = shell
+            .run_ok(&format!("sh -c '{{ timeout 50 {line}; echo code $? >&2; }} | head -n 2'"));
         // `head` closes its input before it flushes its output, so the two may come in either
         // order.
         assert!(output.contains("1\n2\n") && output.contains("code 0\n"), "{line}: {output}");
@@ -115,8 +115,8 @@ fn records_after_one_that_cannot_be_deserialized_are_not_committed() {
     // Previously, the other records of the same poll were committed too, although they had not been
     // printed.
     let shell = Shell::new();
-    shell.ran("sapwood topic create t -p 1");
-    shell.ran("printf '%s\\n' four no four four | sapwood topic produce t");
+    shell.run_ok("sapwood topic create t -p 1");
+    shell.run_ok("printf '%s\\n' four no four four | sapwood topic produce t");
     let line = "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning --group g";
     let class = "org.apache.kafka.common.serialization.IntegerDeserializer";
     let (code, output) = shell.run(&format!("{line} --value-deserializer {class}"));
@@ -127,11 +127,11 @@ fn records_after_one_that_cannot_be_deserialized_are_not_committed() {
 #[test]
 fn the_console_consumer_warns_that_it_has_only_the_classic_protocol() {
     let shell = Shell::new();
-    shell.ran("sapwood topic create t");
+    shell.run_ok("sapwood topic create t");
     let read = "kafka-console-consumer --bootstrap-server $AT --topic t --timeout-ms 1000";
-    let output = shell.ran(&format!("{read} --command-property group.protocol=consumer"));
+    let output = shell.run_ok(&format!("{read} --command-property group.protocol=consumer"));
     assert!(output.contains("WARN group.protocol=consumer is ignored"), "{output}");
-    assert!(!shell.ran(read).contains("WARN group.protocol"));
+    assert!(!shell.run_ok(read).contains("WARN group.protocol"));
 }
 
 #[test]
@@ -145,14 +145,14 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
             143,
         ),
     ] {
-        shell.ran(&format!("sapwood topic create {topic} -p 1"));
+        shell.run_ok(&format!("sapwood topic create {topic} -p 1"));
         let (mut producer, mut input) = shell.start_with_input(line);
         // The second record does not fit into the first batch, so that batch is sent. The second
         // batch would linger for a minute.
         let record = "x".repeat(10_000);
         write!(input, "{record}\n{record}\n").expect("write to the pipe");
         wait::until("the first record", LIMIT, || (shell.records(topic) == 1).then_some(()))
-            .unwrap_or_else(|late| panic!("{late}\n{}", producer.output_tail()));
+            .unwrap_or_else(|timeout| panic!("{timeout}\n{}", producer.output_tail()));
         let status = producer.stop(LIMIT).expect("the command exits");
         assert_eq!((status.code(), shell.records(topic)), (Some(code), 2), "{line}");
     }
@@ -163,7 +163,7 @@ fn a_failed_write_is_reported_without_waiting_for_more_input() {
     // Previously, the console producer checked a record's result only after 50,000 more records,
     // and `topic produce` after one more.
     let shell = Shell::new();
-    shell.ran("sapwood topic create t -p 1 -c max.message.bytes=1000");
+    shell.run_ok("sapwood topic create t -p 1 -c max.message.bytes=1000");
     for (line, expected) in [
         ("sapwood topic produce t", "error: "),
         (
@@ -174,18 +174,18 @@ fn a_failed_write_is_reported_without_waiting_for_more_input() {
         let (producer, mut input) = shell.start_with_input(line);
         writeln!(input, "{}", "x".repeat(5_000)).expect("write to the pipe");
         wait::until("the error", LIMIT, || producer.output().contains(expected).then_some(()))
-            .unwrap_or_else(|late| panic!("{late}\n{}", producer.output_tail()));
+            .unwrap_or_else(|timeout| panic!("{timeout}\n{}", producer.output_tail()));
     }
 }
 
 #[test]
 fn kafkas_formatter_prints_the_transaction_log() {
     let shell = Shell::new();
-    shell.ran("echo 1 | sapwood topic produce t --txn bank");
+    shell.run_ok("echo 1 | sapwood topic produce t --txn bank");
     let formatter = "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter";
     let topic = "--topic __transaction_state --from-beginning --timeout-ms 1000";
     let read = "kafka-console-consumer --bootstrap-server $AT";
-    let output = shell.ran(&format!("{read} {topic} --formatter {formatter}"));
+    let output = shell.run_ok(&format!("{read} {topic} --formatter {formatter}"));
     let key = r#"{"key":{"type":0,"data":{"transactionalId":"bank"}},"value":{"version":"#;
     assert!(output.contains(key), "{output}");
     assert!(output.contains(r#""transactionStatus":"PrepareCommit""#), "{output}");

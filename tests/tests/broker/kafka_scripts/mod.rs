@@ -39,9 +39,9 @@ fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
     let theirs = dir.path().join("bin/kafka-topics.sh");
     fs::remove_file(&theirs).expect("remove the link");
     fs::write(&theirs, "theirs").expect("write a script");
-    let (_, complaint, code) = output_of(sapwood(&["install-shims", &path]));
-    assert_eq!(code, Some(1), "{complaint}");
-    assert!(complaint.contains("kafka-topics.sh") && complaint.contains("--force"), "{complaint}");
+    let (_, stderr, code) = output_of(sapwood(&["install-shims", &path]));
+    assert_eq!(code, Some(1), "{stderr}");
+    assert!(stderr.contains("kafka-topics.sh") && stderr.contains("--force"), "{stderr}");
     assert_eq!(fs::read_to_string(&theirs).expect("read it"), "theirs");
     let (stdout, _, code) = output_of(sapwood(&["install-shims", "--force", &path]));
     assert_eq!(code, Some(0));
@@ -60,9 +60,9 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
     };
     let version = script("kafka-run-class.sh", "kafka.admin.TopicCommand --version");
     assert_eq!(version, ("4.4.0\n".into(), String::new(), Some(0)));
-    let (_, complaint, code) = script("kafka-run-class.sh", "kafka.tools.Nope");
+    let (_, stderr, code) = script("kafka-run-class.sh", "kafka.tools.Nope");
     assert_eq!(code, Some(1));
-    assert!(complaint.contains("org.apache.kafka.tools.TopicCommand"), "{complaint}");
+    assert!(stderr.contains("org.apache.kafka.tools.TopicCommand"), "{stderr}");
 
     let (stdout, answer, code) = script(
         "kafka-topics.sh",

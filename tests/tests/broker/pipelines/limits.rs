@@ -143,7 +143,7 @@ async fn spare_space_is_freed_when_it_exceeds_the_storage_quota() {
     assert_eq!(pipeline.run("topic consume logs -e"), "x\n");
 }
 
-/// Before, only the batches counted, so tiny segments took a hundred times the quota.
+/// Before, only the batches counted, so tiny segments used a hundred times the quota.
 #[tokio::test]
 async fn the_files_of_each_segment_count_against_the_storage_quota() {
     let pipeline = Pipeline::start();

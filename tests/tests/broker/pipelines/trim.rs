@@ -35,15 +35,15 @@ async fn a_trim_frees_whole_segments_and_says_so_beforehand() {
 #[tokio::test]
 async fn a_trim_on_a_full_disk_counts_the_rewritten_segment() {
     let mut pipeline = filled().await;
-    let is_full = |it: &mut Properties| {
+    let simulate_full_disk = |it: &mut Properties| {
         it.set("storage.min.free.bytes", &(1_u64 << 60).to_string());
     };
-    pipeline.0.restart_with(is_full).expect("it starts again");
+    pipeline.0.restart_with(simulate_full_disk).expect("it starts again");
     let dry_run = || pipeline.run("topic trim logs -o 5 --dry-run");
     // A rewrite must free a megabyte.
     let is_named = || dry_run().contains("trim logs-0 to 11)").then_some(());
     wait::until_slowly("a better offset", LIMIT, is_named)
-        .unwrap_or_else(|late| panic!("{late}: {}", dry_run()));
+        .unwrap_or_else(|timeout| panic!("{timeout}: {}", dry_run()));
     assert_has(
         &pipeline.run("topic trim logs -o 11 --dry-run"),
         "would free 1.1 MiB on all brokers\n",

@@ -79,7 +79,7 @@ async fn a_purge_leaves_no_file_and_protection_refuses_every_deletion() {
     wait::until("the files to go", LIMIT, is_gone).expect("no file remains");
 }
 
-/// No command takes part: the request is the one that the console sends.
+/// The test undeletes with the request that the console sends, and not with a command.
 #[tokio::test]
 async fn a_transaction_that_ends_while_its_topic_is_deleted_has_its_outcome_there_too() {
     let mut pipeline = Pipeline::start();

@@ -1,5 +1,5 @@
-//! Dead letters lose no content silently, a long job keeps its connection, and skipped records
-//! leave a trace.
+//! Dead letters lose no content silently, a long job keeps its connection, and skipped records are
+//! reported.
 
 use protocol::batch::{Compression, Header};
 use sapwood_tests::process::http;
@@ -40,14 +40,14 @@ fn write_compressed(queue: &Queue, value: &[u8], headers: &[Header]) {
 }
 
 /// Returns bytes that no codec shrinks.
-fn noise(len: usize) -> Vec<u8> {
+fn incompressible(len: usize) -> Vec<u8> {
     let next = |it: &u64| Some(it.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
     std::iter::successors(Some(1), next).map(|it| (it >> 56) as u8).take(len).collect()
 }
 
 /// Starts a queue whose dead letter topic accepts 2,000 bytes, and writes records with these
 /// values.
-async fn start_narrow(values: &[&[u8]]) -> Queue {
+async fn start_with_small_limit(values: &[&[u8]]) -> Queue {
     let queue = Queue::start(&[NAME, COPY]).await;
     queue.run("topic create dlq.jobs -c errors.deadletterqueue.group.enable=true -c max.message.bytes=2000");
     queue.write_batch(values.iter().map(|value| Record::new(name(TOPIC), value.to_vec())));
@@ -139,8 +139,8 @@ async fn a_record_that_its_topic_took_compressed_arrives_whole() {
 
 #[tokio::test]
 async fn a_dead_letter_that_is_too_large_waits_for_a_higher_limit_while_others_pass() {
-    let large = noise(5_000);
-    let queue = start_narrow(&[&large, b"small"]).await;
+    let large = incompressible(5_000);
+    let queue = start_with_small_limit(&[&large, b"small"]).await;
     let _ada = reject(&queue, 0..2);
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"small"[..]));
     let why = await_blocker(&queue, "max.message.bytes=2000").await;
@@ -155,7 +155,7 @@ async fn a_dead_letter_that_is_too_large_waits_for_a_higher_limit_while_others_p
 
 #[tokio::test]
 async fn a_dead_letter_obeys_the_compression_settings_of_its_topic() {
-    let queue = start_narrow(&[&[b'x'; 5_000]]).await;
+    let queue = start_with_small_limit(&[&[b'x'; 5_000]]).await;
     queue.run("topic alter dlq.jobs -c compression.type=uncompressed");
     let _ada = reject(&queue, 0..1);
     await_blocker(&queue, "max.message.bytes=2000").await;
@@ -169,7 +169,7 @@ async fn a_dead_letter_obeys_the_compression_settings_of_its_topic() {
 
 #[tokio::test]
 async fn a_dead_letter_without_content_says_why() {
-    let mut queue = start_narrow(&[&noise(5_000), &noise(6_000)]).await;
+    let mut queue = start_with_small_limit(&[&incompressible(5_000), &incompressible(6_000)]).await;
     write_compressed(&queue, b"job", &vec![Header::new("", Some("")); 10_001]);
     write_compressed(&queue, &vec![0; 65 << 20], &[]);
     let _ada = reject(&queue, 0..4);
@@ -241,14 +241,14 @@ async fn a_connection_is_not_idle_while_its_member_holds_a_record() {
 
 #[tokio::test]
 async fn a_new_group_that_skips_records_says_so() {
-    const TRACE: &str = "Share group workers has skipped 3 earlier records of jobs-0";
+    const MESSAGE: &str = "Share group workers has skipped 3 earlier records of jobs-0";
     let mut queue = Queue::start(&[("share.auto.offset.reset", "latest")]).await;
     queue.write(3);
     let mut ada = queue.join("ada");
     ada.assert_idle();
-    assert!(await_blocker(&queue, TRACE).await.contains("sapwood group seek"));
-    assert!(queue.run("group describe workers").contains(TRACE));
-    assert!(http::get(queue.http, "/events").expect("the page").body.contains(TRACE));
+    assert!(await_blocker(&queue, MESSAGE).await.contains("sapwood group seek"));
+    assert!(queue.run("group describe workers").contains(MESSAGE));
+    assert!(http::get(queue.http, "/events").expect("the page").body.contains(MESSAGE));
     queue.write(1);
     assert_eq!(ada.acquire_offsets(9), [3]);
     ada.acknowledge(3..4, AcknowledgeType::Accept);

@@ -1,4 +1,4 @@
-//! Requests that break the rules get Kafka's errors, and cost only their sender.
+//! Requests that break the rules get Kafka's errors, and affect only their sender.
 
 use protocol::messages::share_state::{ReadShareGroupStateSummaryRequest, ReadStateData, Reading};
 use protocol::messages::{JoinGroupRequest, OffsetFetchRequest, join_group_request};

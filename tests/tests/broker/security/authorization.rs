@@ -70,12 +70,16 @@ fn the_unauthorized_topics_of_a_transaction_are_named() {
         let partitions = topic.results_by_partition.iter();
         partitions.map(|one| (&*topic.name.0, one.partition_index, one.partition_error_code))
     });
-    let kept = ErrorCode::OperationNotAttempted;
+    let not_attempted = ErrorCode::OperationNotAttempted;
     let refused = ErrorCode::TopicAuthorizationFailed;
-    let kept = kept.code();
+    let not_attempted = not_attempted.code();
     let refused = refused.code();
-    let expected =
-        [("logs", 0, kept), ("logs", 1, kept), ("secret", 0, refused), ("secret", 1, refused)];
+    let expected = [
+        ("logs", 0, not_attempted),
+        ("logs", 1, not_attempted),
+        ("secret", 0, refused),
+        ("secret", 1, refused),
+    ];
     assert_eq!(response.collect::<Vec<_>>(), expected);
 }
 
@@ -84,9 +88,9 @@ fn describing_a_transaction_hides_unauthorized_topics() {
     let (broker, open, address) = start();
     operator(&open, &["topic", "create", "secret"]);
     let mut bank = RawProducer::connect(broker.address(), "bank", "logs");
-    let teller = bank.init(60_000);
+    let producer = bank.init(60_000);
     for topic in ["logs", "secret"] {
-        assert_eq!(bank.add_partition_of(teller, topic), ErrorCode::None);
+        assert_eq!(bank.add_partition_of(producer, topic), ErrorCode::None);
     }
     let allowed = ["--operation", "describe", "--topic", "logs", "--transactional-id", "bank"];
     operator(&open, &[&["acl", "create", "--allow", "ada"][..], &allowed].concat());
@@ -117,13 +121,13 @@ fn a_client_certificate_identifies_its_user() {
     let open = broker.address().to_string();
     operator(&open, &["topic", "create", "logs"]);
     operator(&open, &["acl", "create", "--allow", "ada", "--operation", "read", "--topic", "logs"]);
-    for (name, may) in [("Ada-client", true), ("Bob-client", false), ("Ada", false)] {
+    for (name, is_allowed) in [("Ada-client", true), ("Bob-client", false), ("Ada", false)] {
         let certificate = authority.sign(name, &[]).expect("a certificate");
         let keys = [("ssl.ca.location", &*ca), ("ssl.keystore.location", &*certificate)];
         let listed = list(&address, &keys);
         assert_eq!(
             (listed.code, listed.out.contains("logs")),
-            (Some(0), may),
+            (Some(0), is_allowed),
             "{name}: {listed:?}"
         );
     }

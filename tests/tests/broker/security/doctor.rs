@@ -23,8 +23,8 @@ fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions
     });
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
-    let made = ["-b", &open, "user", "create", "ada", "--password", "hers"];
-    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    let create_user = ["-b", &open, "user", "create", "ada", "--password", "hers"];
+    assert_eq!(CmdOutput::by_sapwood(&create_user).expect("sapwood runs").code, Some(0));
     let doctor = |authority: &Authority, password: &str| {
         let settings = [
             "security.protocol=SASL_SSL".to_owned(),
@@ -71,5 +71,5 @@ fn an_expired_certificate_of_one_broker_is_named_as_the_cause() {
             && row.contains("certificate has expired")
     };
     wait::until("the cause", LIMIT, || health().lines().any(is_cause).then_some(()))
-        .unwrap_or_else(|late| panic!("{late}\n{}", health()));
+        .unwrap_or_else(|timeout| panic!("{timeout}\n{}", health()));
 }

@@ -181,7 +181,7 @@ fn a_deleted_user_loses_every_login_session_and_delegation_token() {
     );
 }
 
-/// Asserts that guesses take their delays one after the other, even on separate connections. A slow
+/// Asserts that the delays of wrong passwords are serialized, even on separate connections. A slow
 /// machine only takes longer.
 fn assert_delayed(method: &str, accepts: impl Fn(&str) -> bool + Sync) {
     const GUESSES: u32 = 5;

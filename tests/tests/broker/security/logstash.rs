@@ -1,4 +1,5 @@
-//! The recipes for Logstash. No registry has Logstash, so our own client runs with their settings.
+//! The recipes for Logstash. No package registry has Logstash, so our own client runs with their
+//! settings.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -73,11 +74,11 @@ fn the_recipes_carry_an_event_with_and_without_security() {
     dev.stop();
 
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
-    sapwood(&format!("server secure {} --port {port} --host 127.0.0.25", text(folder)));
-    let _broker = start(folder, "127.0.0.25", port);
-    let admin = text(&folder.join("admin.properties"));
+    sapwood(&format!("server secure {} --port {port} --host 127.0.0.25", text(config_dir)));
+    let _broker = start(config_dir, "127.0.0.25", port);
+    let admin = text(&config_dir.join("admin.properties"));
     laptop.shell(&format!("sapwood profile create admin --command-config {admin}"));
     laptop.shell(script("topic create"));
     laptop.shell(script("acl create"));
@@ -88,7 +89,7 @@ fn the_recipes_carry_an_event_with_and_without_security() {
     let empty = dir.path().join("empty");
     fs::create_dir(&empty).expect("a directory");
     let secured = pipeline(secured_output, secured_input)
-        .replace("/etc/logstash", &text(folder))
+        .replace("/etc/logstash", &text(config_dir))
         .replace("${SHIPPER_PASSWORD}", "shipper-secret")
         .replace("${INDEXER_PASSWORD}", "indexer-secret");
     let environment = format!("export HOME={} SAPWOOD_BROKERS=127.0.0.25:{port}", text(&empty));

@@ -31,8 +31,11 @@ fn a_client_without_a_required_certificate_is_rejected() {
     let known = list(&address, &[("ssl.ca.location", &ca), ("ssl.keystore.location", &client)]);
     assert_eq!(known.code, Some(0), "{known:?}");
 
-    let nobody = list(&address, &[("ssl.ca.location", &ca)]);
-    assert!(nobody.err.contains("a certificate is required, but none was presented"), "{nobody:?}");
+    let anonymous = list(&address, &[("ssl.ca.location", &ca)]);
+    assert!(
+        anonymous.err.contains("a certificate is required, but none was presented"),
+        "{anonymous:?}"
+    );
     let others = Authority::new("others").expect("an authority").sign("client", &[]);
     let others = others.expect("a certificate");
     let other = list(&address, &[("ssl.ca.location", &ca), ("ssl.keystore.location", &others)]);
@@ -77,10 +80,10 @@ fn a_replaced_certificate_is_used_for_new_connections() {
     assert!(refused.err.contains("its certificate is for another host"), "{refused:?}");
     assert!(refused.err.contains("try: check the certificate in the broker's"), "{refused:?}");
     authority.sign("broker", &["127.0.0.1"]).expect("a valid certificate");
-    let taken = wait::until("the good certificate", LIMIT, || {
+    let reloaded = wait::until("the good certificate", LIMIT, || {
         (list(&address, &[("ssl.ca.location", &ca)]).code == Some(0)).then_some(())
     });
-    taken.expect("the new certificate is used");
+    reloaded.expect("the new certificate is used");
     authority.sign_for_the_past("broker", &["127.0.0.1"]).expect("an expired certificate");
     let noticed = wait::until("the expired certificate", LIMIT, || {
         let output = list(&address, &[("ssl.ca.location", &ca)]);

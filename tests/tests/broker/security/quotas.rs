@@ -10,7 +10,7 @@ use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, sapwood_command, w
 use sapwood_tests::raw_client::RawClient;
 
 /// Runs a command that writes or reads a few megabytes, and returns how long it took.
-fn takes(command: &mut Command) -> Duration {
+fn time_command(command: &mut Command) -> Duration {
     let began = wait::now();
     let output = CmdOutput::by(command.stdin(Stdio::null())).expect("sapwood runs");
     assert_eq!(output.code, Some(0), "{output:?}");
@@ -28,9 +28,9 @@ fn produce_and_fetch_quotas_limit_a_client() {
         sapwood.args(["-b", &address]).args(arguments);
         sapwood
     };
-    let done = |arguments: &[&str]| takes(&mut sapwood(arguments));
-    done(&["topic", "create", "logs"]);
-    done(&["quota", "set", "--client", "noisy", "--produce", "1MB", "--fetch", "1MB"]);
+    let run_ok = |arguments: &[&str]| time_command(&mut sapwood(arguments));
+    run_ok(&["topic", "create", "logs"]);
+    run_ok(&["quota", "set", "--client", "noisy", "--produce", "1MB", "--fetch", "1MB"]);
 
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(file.path(), format!("{}\n", "x".repeat(99_999)).repeat(40)).expect("written");
@@ -50,7 +50,7 @@ fn produce_and_fetch_quotas_limit_a_client() {
     let read = |client: &str| {
         let client = format!("client.id={client}");
         let settings = ["-X", &client, "-X", "fetch.max.bytes=500000"];
-        done(
+        run_ok(
             &[&["topic", "consume", "logs", "-o", "start", "-e", "-f", ""], &settings[..]].concat(),
         )
     };
@@ -60,7 +60,7 @@ fn produce_and_fetch_quotas_limit_a_client() {
     let listed =
         CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
     assert!(listed.contains("noisy"), "{listed}");
-    done(&["quota", "unset", "--client", "noisy"]);
+    run_ok(&["quota", "unset", "--client", "noisy"]);
     let listed =
         CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
     assert_eq!(listed, "");
@@ -75,16 +75,16 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
         let mut sapwood = sapwood_command().expect("the binary");
         CmdOutput::by(sapwood.args(["-b", &address]).args(arguments)).expect("sapwood runs")
     };
-    let done = |arguments: &[&str]| {
+    let run_ok = |arguments: &[&str]| {
         let output = sapwood(arguments);
         assert_eq!(output.code, Some(0), "{output:?}");
         output
     };
-    done(&["topic", "create", "logs"]);
-    done(&["quota", "set", "--topic", "logs", "--produce", "1MB"]);
-    done(&["quota", "set", "--address", "127.0.0.1", "--connections", "1000"]);
-    done(&["quota", "set", "--user", "*", "--mutations", "0.5", "--request-time", "50"]);
-    let listed = done(&["quota", "list", "--no-headers"]).out;
+    run_ok(&["topic", "create", "logs"]);
+    run_ok(&["quota", "set", "--topic", "logs", "--produce", "1MB"]);
+    run_ok(&["quota", "set", "--address", "127.0.0.1", "--connections", "1000"]);
+    run_ok(&["quota", "set", "--user", "*", "--mutations", "0.5", "--request-time", "50"]);
+    let listed = run_ok(&["quota", "list", "--no-headers"]).out;
     assert_eq!(listed.lines().count(), 3, "{listed}");
     let wrong = sapwood(&["quota", "set", "--address", "127.0.0.1", "--produce", "1MB"]);
     assert!(wrong.err.contains("connection_creation_rate"), "{wrong:?}");
@@ -101,11 +101,11 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
 
     // Ten partitions cost twenty seconds of this quota, and the burst allowance covers eleven. So
     // requests are refused for nine seconds.
-    done(&["topic", "create", "wide", "--partitions", "10"]);
+    run_ok(&["topic", "create", "wide", "--partitions", "10"]);
     let refused = sapwood(&["topic", "create", "one-more"]);
     assert!(refused.err.contains("controller_mutation_rate"), "{refused:?}");
-    done(&["quota", "unset", "--user", "*"]);
-    done(&["topic", "create", "one-more"]);
+    run_ok(&["quota", "unset", "--user", "*"]);
+    run_ok(&["topic", "create", "one-more"]);
 }
 
 /// Regression test: the broker created these topics as if for itself, however many they were.

@@ -13,23 +13,26 @@ use super::LIMIT;
 #[test]
 fn a_single_host_can_be_joined_by_another() {
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
-    sapwood(&format!("server secure {} --port {port} --host 127.0.0.6", text(folder)));
-    let _nodes = [start(folder, "127.0.0.6", port), add_broker(folder, "127.0.0.7", port)];
-    sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
+    sapwood(&format!("server secure {} --port {port} --host 127.0.0.6", text(config_dir)));
+    let _nodes = [start(config_dir, "127.0.0.6", port), add_broker(config_dir, "127.0.0.7", port)];
+    sapwood(&format!(
+        "--command-config {}/admin.properties topic create wide -r 2",
+        text(config_dir)
+    ));
 }
 
 /// Regression test: the broker logged that it was waiting to create a new cluster.
 #[test]
 fn a_broker_that_is_not_authorized_to_join_points_to_the_log_of_the_controller() {
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
-    sapwood(&format!("server secure {} --port {port} --host 127.0.0.9", text(folder)));
-    sapwood(&format!("server secure {} --host 127.0.0.10", text(folder)));
-    let mut controller = start(folder, "127.0.0.9", port);
-    let properties = Properties::secured(folder, "127.0.0.10", port);
+    sapwood(&format!("server secure {} --port {port} --host 127.0.0.9", text(config_dir)));
+    sapwood(&format!("server secure {} --host 127.0.0.10", text(config_dir)));
+    let mut controller = start(config_dir, "127.0.0.9", port);
+    let properties = Properties::secured(config_dir, "127.0.0.10", port);
     let broker = Sapwood::launch(&properties, Command::new(binary().expect("the binary")));
     let broker = broker.expect("a broker");
     let explained = wait::until("the reason", LIMIT, || {

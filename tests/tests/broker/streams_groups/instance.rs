@@ -14,13 +14,13 @@ const GROUP: StrBytes = StrBytes::from_static_str("app");
 
 /// Returns a topology that reads the topic `input`, and has a state.
 pub(super) fn topology() -> Topology {
-    let part = Subtopology {
+    let subtopology = Subtopology {
         subtopology_id: "0".into(),
         source_topics: vec!["input".into()],
         state_changelog_topics: vec![internal("app-changelog")],
         ..Subtopology::default()
     };
-    Topology { epoch: 0, subtopologies: vec![part] }
+    Topology { epoch: 0, subtopologies: vec![subtopology] }
 }
 
 pub(super) fn internal(name: &'static str) -> TopicInfo {

@@ -78,16 +78,16 @@ fn a_member_that_does_not_revoke_in_time_is_removed() {
 #[test]
 fn standbys_are_in_other_processes_and_take_over() {
     let broker = start(|properties| _ = properties.set("group.streams.num.standby.replicas", "2"));
-    let [mut a, mut twin, mut b] = ["a", "twin", "b"].map(|id| Instance::of(&broker, id));
-    twin.next.process_id = Some("a".into());
+    let [mut a, mut same_process, mut b] = ["a", "twin", "b"].map(|id| Instance::of(&broker, id));
+    same_process.next.process_id = Some("a".into());
     a = a.joined();
-    settle([&mut a, &mut twin, &mut b]);
-    for process in [[&a.tasks[..], &twin.tasks[..]].concat(), b.tasks.to_vec()] {
+    settle([&mut a, &mut same_process, &mut b]);
+    for process in [[&a.tasks[..], &same_process.tasks[..]].concat(), b.tasks.to_vec()] {
         let mut tasks = process.concat();
         tasks.sort_unstable();
         assert_eq!(tasks, [0, 1, 2, 3], "{process:?}");
     }
-    for gone in [&mut a, &mut twin] {
+    for gone in [&mut a, &mut same_process] {
         gone.next.member_epoch = -1;
         gone.send_heartbeat();
     }
@@ -212,17 +212,19 @@ fn a_static_member_keeps_its_tasks_while_it_is_away() {
 fn a_malformed_topology_is_refused_and_leaves_no_trace() {
     let broker = start(|_| ());
     let changes: [fn(&mut Subtopology); 7] = [
-        |part| part.source_topics.push("__consumer_offsets".into()),
-        |part| part.source_topics.clear(),
-        |part| part.repartition_sink_topics.push("no spaces".into()),
-        |part| part.state_changelog_topics[0].partitions = 4,
-        |part| part.repartition_source_topics.push(internal("without-a-writer")),
-        |part| {
-            part.repartition_source_topics
+        |subtopology| subtopology.source_topics.push("__consumer_offsets".into()),
+        |subtopology| subtopology.source_topics.clear(),
+        |subtopology| subtopology.repartition_sink_topics.push("no spaces".into()),
+        |subtopology| subtopology.state_changelog_topics[0].partitions = 4,
+        |subtopology| subtopology.repartition_source_topics.push(internal("without-a-writer")),
+        |subtopology| {
+            subtopology
+                .repartition_source_topics
                 .push(TopicInfo { partitions: i32::MAX, ..internal("wide") })
         },
-        |part| {
-            part.copartition_groups
+        |subtopology| {
+            subtopology
+                .copartition_groups
                 .push(CopartitionGroup { source_topics: vec![-1], ..Default::default() })
         },
     ];
@@ -250,15 +252,15 @@ fn a_malformed_topology_is_refused_and_leaves_no_trace() {
 fn a_topology_that_would_keep_the_coordinator_busy_is_refused() {
     let broker = start(|_| ());
     let changes: [fn(&mut Subtopology); 4] = [
-        |part| part.subtopology_id = "0".repeat(30_000).into(),
-        |part| part.repartition_sink_topics = vec!["unread".into(); 10_000],
-        |part| {
+        |subtopology| subtopology.subtopology_id = "0".repeat(30_000).into(),
+        |subtopology| subtopology.repartition_sink_topics = vec!["unread".into(); 10_000],
+        |subtopology| {
             let wide = TopicInfo { partitions: 50_000, ..internal("wide") };
-            part.repartition_source_topics = vec![wide; 5_000];
+            subtopology.repartition_source_topics = vec![wide; 5_000];
         },
-        |part| {
-            part.source_topics = vec!["input".into(); 59_000];
-            part.state_changelog_topics = vec![internal("app-changelog"); 59_000];
+        |subtopology| {
+            subtopology.source_topics = vec!["input".into(); 59_000];
+            subtopology.state_changelog_topics = vec![internal("app-changelog"); 59_000];
         },
     ];
     let mut a = Instance::of(&broker, "a");
@@ -272,7 +274,7 @@ fn a_topology_that_would_keep_the_coordinator_busy_is_refused() {
 fn a_partition_count_passes_along_the_longest_chain_of_repartitions() {
     let broker = start(|_| ());
     let topic = |number: usize| TopicInfo { name: format!("r{number}").into(), ..internal("") };
-    let part = |number: usize| Subtopology {
+    let subtopology = |number: usize| Subtopology {
         subtopology_id: number.to_string().into(),
         source_topics: Vec::from_iter((number == 0).then(|| "input".into())),
         repartition_source_topics: Vec::from_iter(number.checked_sub(1).map(topic)),
@@ -283,7 +285,7 @@ fn a_partition_count_passes_along_the_longest_chain_of_repartitions() {
     run(&broker, "topic create r998 --partitions 1");
     let mut a = Instance::of(&broker, "a");
     a.next.topology =
-        Some(Topology { epoch: 0, subtopologies: (0..1_000).rev().map(part).collect() });
+        Some(Topology { epoch: 0, subtopologies: (0..1_000).rev().map(subtopology).collect() });
     let statuses = a.send_heartbeat();
     assert!(statuses[0].status_detail.contains("expected 4, found 1"), "{statuses:?}");
 }
@@ -292,9 +294,10 @@ fn a_partition_count_passes_along_the_longest_chain_of_repartitions() {
 fn a_group_has_no_tasks_until_its_sources_exist_and_match() {
     let broker = start(|_| ());
     let mut a = Instance::of(&broker, "a");
-    let part = &mut a.next.topology.insert(topology()).subtopologies[0];
-    part.source_topics.push("other".into());
-    part.copartition_groups
+    let subtopology = &mut a.next.topology.insert(topology()).subtopologies[0];
+    subtopology.source_topics.push("other".into());
+    subtopology
+        .copartition_groups
         .push(CopartitionGroup { source_topics: vec![0, 1], ..Default::default() });
     for (status, remedy) in [(1, "create other --partitions 3"), (2, "add-partitions other --to 4")]
     {

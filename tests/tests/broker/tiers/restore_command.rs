@@ -124,9 +124,10 @@ fn the_command_names_what_is_wrong_with_its_options_or_the_store() {
     fixture.expect("server restore --dir empty", 1, &format!("--backup {key}"));
     fs::remove_file(fixture.folder.root().join(&damaged)).expect("the file");
 
-    for tail in fixture.folder.keys().iter().filter(|key| key.starts_with("incremental-segments/"))
+    for segment in
+        fixture.folder.keys().iter().filter(|key| key.starts_with("incremental-segments/"))
     {
-        fs::write(fixture.folder.root().join(tail), "x").expect("a file");
+        fs::write(fixture.folder.root().join(segment), "x").expect("a file");
     }
     fixture.expect("server restore --dir empty", 1, "is missing or damaged");
     fixture.expect(

@@ -61,19 +61,19 @@ fn a_producer_can_continue_after_its_transaction_timed_out() {
 fn a_late_record_does_not_begin_a_transaction() {
     let broker = Sapwood::start().expect("a broker");
     let mut bank = bank(&broker).of_the_first_version();
-    let teller = bank.init(60_000);
-    assert_eq!(bank.write(teller, 0), ErrorCode::TransactionAbortable, "partition not added");
-    assert_eq!(bank.add_partition(teller), ErrorCode::None);
-    assert_eq!(bank.write(teller, 0), ErrorCode::None);
+    let producer = bank.init(60_000);
+    assert_eq!(bank.write(producer, 0), ErrorCode::TransactionAbortable, "partition not added");
+    assert_eq!(bank.add_partition(producer), ErrorCode::None);
+    assert_eq!(bank.write(producer, 0), ErrorCode::None);
     assert_eq!((bank.ends(), bank.open()), ((1, 0), vec![0]), "nothing is committed yet");
-    bank.end(teller, false).expect("the abort succeeds");
+    bank.end(producer, false).expect("the abort succeeds");
     let is_over = || (bank.ends() == (2, 2)).then_some(());
     wait::until("the marker to be written", LIMIT, is_over).expect("in time");
-    assert_eq!(bank.write(teller, 1), ErrorCode::TransactionAbortable);
+    assert_eq!(bank.write(producer, 1), ErrorCode::TransactionAbortable);
     assert_eq!((bank.ends(), bank.open()), ((2, 2), vec![]));
-    assert_eq!(bank.add_partition(teller), ErrorCode::None);
-    assert_eq!(bank.write(teller, 1), ErrorCode::None);
-    bank.end(teller, true).expect("the commit succeeds");
+    assert_eq!(bank.add_partition(producer), ErrorCode::None);
+    assert_eq!(bank.write(producer, 1), ErrorCode::None);
+    bank.end(producer, true).expect("the commit succeeds");
 }
 
 #[test]
@@ -92,12 +92,12 @@ fn the_first_committed_offsets_can_be_transactional() {
 fn a_partition_unknown_to_the_coordinator_cannot_be_added_to_a_transaction() {
     let broker = Sapwood::start().expect("a broker");
     let mut bank = bank(&broker);
-    let teller = bank.init(60_000);
-    let unknown_topic = bank.add_partition_of(teller, "just-made");
+    let producer = bank.init(60_000);
+    let unknown_topic = bank.add_partition_of(producer, "just-made");
     assert_eq!(
         (unknown_topic, bank.state().as_str()),
         (ErrorCode::UnknownTopicOrPartition, "Empty")
     );
-    assert_eq!(bank.add_partition_of(teller, "money"), ErrorCode::None);
+    assert_eq!(bank.add_partition_of(producer, "money"), ErrorCode::None);
     assert_eq!(bank.state(), "Ongoing");
 }

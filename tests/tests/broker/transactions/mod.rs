@@ -59,17 +59,17 @@ async fn aborts_commits_and_is_fenced(version: i16) {
         let values: Vec<_> = records.iter().filter_map(|record| record.value.as_deref()).collect();
         assert_eq!(values, [b"first".as_slice(), b"last"], "{of}");
     }
-    let tellers = GroupMetadata {
+    let group_metadata = GroupMetadata {
         group: "tellers".into(),
         generation: -1,
         member: String::new(),
         instance: None,
     };
     for (offset, commits) in [(1, true), (2, false)] {
-        let place = CommittedOffset::at(Offset(offset));
-        let offsets = Committed::from([(partition(&coins, 0), place)]);
+        let position = CommittedOffset::at(Offset(offset));
+        let offsets = Committed::from([(partition(&coins, 0), position)]);
         bank.begin_transaction().expect("no other transaction is open");
-        bank.send_offsets_to_transaction(&offsets, &tellers).await.expect("the offsets");
+        bank.send_offsets_to_transaction(&offsets, &group_metadata).await.expect("the offsets");
         if commits {
             bank.commit_transaction().await.expect("the commit succeeds")
         } else {
@@ -111,25 +111,25 @@ async fn records_sent_during_a_commit_are_part_of_the_transaction() {
     let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
     let bank = Arc::new(client.producer(options).expect("a producer"));
     bank.init_transactions().await.expect("the producer is initialized");
-    let mut taken = 0;
+    let mut accepted = 0;
     for _ in 0..10 {
         bank.begin_transaction().expect("no other transaction is open");
         send_one(&bank, &coins).await.expect("the transaction is open");
-        let teller = Arc::clone(&bank);
+        let sender = Arc::clone(&bank);
         let topic = coins.clone();
-        let teller = tokio::spawn(async move {
-            let mut taken = 1;
-            while send_one(&teller, &topic).await.is_ok() {
-                taken += 1;
+        let sender = tokio::spawn(async move {
+            let mut accepted = 1;
+            while send_one(&sender, &topic).await.is_ok() {
+                accepted += 1;
                 tokio::task::yield_now().await;
             }
-            taken
+            accepted
         });
         bank.commit_transaction().await.expect("the commit succeeds");
-        taken += teller.await.expect("the task sees the end of the transaction");
+        accepted += sender.await.expect("the task sees the end of the transaction");
     }
     let read = client.read_as(&coins, 1, Isolation::ReadCommitted).await.expect("read the topic");
-    assert_eq!(read[&partition(&coins, 0)].len(), taken);
+    assert_eq!(read[&partition(&coins, 0)].len(), accepted);
 }
 
 async fn send_one(producer: &Producer, topic: &TopicName) -> Result<(), Error> {

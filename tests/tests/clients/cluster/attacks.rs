@@ -6,16 +6,16 @@ use sapwood_tests::process::{Child, Cluster, wait};
 use std::time::{Duration, Instant};
 
 /// The number of restarts of each broker.
-const ROUNDS: usize = 10;
+const ROLLING_RESTARTS: usize = 10;
 /// The duration of the phase in which leaders are killed, and the interval between kills.
-const ATTACK_DURATION: Duration = Duration::from_secs(600);
+const KILL_PHASE_DURATION: Duration = Duration::from_secs(600);
 const BETWEEN_KILLS: Duration = Duration::from_secs(5);
 
 /// A client with its own topic.
 struct Client {
     name: &'static str,
     endurance: Endurance,
-    shipping: Child,
+    process: Child,
     /// The longest waits for fifty more acknowledged records: one after a stop, and one after a
     /// kill.
     slowest: [Duration; 2],
@@ -26,15 +26,15 @@ impl Client {
     fn start(cluster: &Cluster, name: &'static str, other: Option<Peer>) -> Self {
         let endurance = Endurance::on(cluster.bootstrap(), name).expect("librdkafka");
         endurance.run("create").expect("the topic");
-        let shipping = match other {
+        let process = match other {
             Some(peer) => endurance.ship_with(peer),
             None => endurance.ship(),
         };
-        Self { name, endurance, shipping: shipping.expect("a client"), slowest: Default::default() }
+        Self { name, endurance, process: process.expect("a client"), slowest: Default::default() }
     }
 
     fn await_more(&mut self, count: usize) {
-        let more = self.endurance.await_more(count, &mut self.shipping);
+        let more = self.endurance.await_more(count, &mut self.process);
         more.unwrap_or_else(|error| panic!("{}: {error:#}", self.name));
     }
 }
@@ -69,7 +69,7 @@ fn await_progress(clients: &mut [Client], kind: usize, began: Instant) {
 fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let mut clients = clients(&cluster);
-    for iteration in 0..ROUNDS * 3 {
+    for iteration in 0..ROLLING_RESTARTS * 3 {
         let id = (iteration % 3 + 1).to_string();
         succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &id]);
         let broker = &mut cluster.brokers[iteration % 3];
@@ -82,21 +82,21 @@ fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
     for iteration in 0.. {
         let broker = &mut cluster.brokers[iteration % 3];
         broker.kill();
-        let dead = wait::now();
-        await_progress(&mut clients, 1, dead);
+        let killed_at = wait::now();
+        await_progress(&mut clients, 1, killed_at);
         broker.restart().expect("the broker restarts");
-        if began.elapsed() > ATTACK_DURATION {
+        if began.elapsed() > KILL_PHASE_DURATION {
             break;
         }
-        wait::pause(BETWEEN_KILLS.saturating_sub(dead.elapsed()));
+        wait::pause(BETWEEN_KILLS.saturating_sub(killed_at.elapsed()));
     }
-    for Client { name, endurance, shipping, slowest: [stop, kill] } in &mut clients {
+    for Client { name, endurance, process, slowest: [stop, kill] } in &mut clients {
         println!("{name}: fifty records took at most {stop:?} after a stop, {kill:?} after a kill");
-        let finished = endurance.finish(shipping);
+        let finished = endurance.finish(process);
         let verified = endurance.verify();
-        let faults = [finished, verified].into_iter().filter_map(Result::err);
-        let faults: Vec<_> = faults.map(|error| format!("{error:#}")).collect();
-        assert!(faults.is_empty(), "{name}: {}", faults.join("\n"));
+        let errors = [finished, verified].into_iter().filter_map(Result::err);
+        let errors: Vec<_> = errors.map(|error| format!("{error:#}")).collect();
+        assert!(errors.is_empty(), "{name}: {}", errors.join("\n"));
         endurance.run("commits").expect("no acknowledged commit is lost");
     }
 }

@@ -21,16 +21,16 @@ struct Browser {
 
 impl Browser {
     fn open(views: &'static [&'static str]) -> Self {
-        let pictures = target_dir().join("console");
-        std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+        let screenshots = target_dir().join("console");
+        std::fs::create_dir_all(&screenshots).expect("a directory for pictures");
         let mut node = browser_script("console_reader.js").expect("a browser");
-        let node = node.arg(pictures).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+        let node = node.arg(screenshots).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         let mut node = node.expect("node runs");
         Self { output: BufReader::new(node.stdout.take().expect("its output")), node, views }
     }
 
-    /// Checks that a page has no faults, and that its visible text matches a pattern. `name` is the
-    /// name of its screenshot.
+    /// Checks that a page has no defects, and that its visible text matches a pattern. `name` is
+    /// the name of its screenshot.
     fn sees(
         &mut self,
         name: &str,
@@ -44,8 +44,8 @@ impl Browser {
             writeln!(input, "{name} {view} http://{}{path}", fixture.http(id)).expect("it reads");
             let mut line = String::new();
             self.output.read_line(&mut line).expect("it answers");
-            let (text, faults): (String, Vec<String>) = serde_json::from_str(&line).expect("JSON");
-            assert_eq!(faults, [""; 0], "{name}, {view}");
+            let (text, defects): (String, Vec<String>) = serde_json::from_str(&line).expect("JSON");
+            assert_eq!(defects, [""; 0], "{name}, {view}");
             let is_seen = Regex::new(pattern).expect("a pattern").is_match(&plain(&text));
             assert!(is_seen, "{name}, {view}: no {pattern} in {text}");
         }

@@ -36,8 +36,8 @@ fn retries_are_not_appended_while_most_replicas_are_down() {
     endurance.finish(&mut shipping).expect("the client saw no faults");
     let report = endurance.run("copies").expect("no acknowledged record is lost");
     println!("{report}{}", survivor.child().output_tail());
-    let again = report.split_whitespace().skip_while(|word| *word != "again").nth(1);
-    let again: usize = again.and_then(|count| count.parse().ok()).expect("a count");
+    let duplicates = report.split_whitespace().skip_while(|word| *word != "again").nth(1);
+    let duplicates: usize = duplicates.and_then(|count| count.parse().ok()).expect("a count");
     // Records in flight when the brokers died may have been appended, with the response lost.
-    assert!(again <= IN_FLIGHT_MAX, "{report}");
+    assert!(duplicates <= IN_FLIGHT_MAX, "{report}");
 }

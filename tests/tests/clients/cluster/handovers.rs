@@ -23,7 +23,7 @@ enum Change {
 }
 
 /// Each election returns the leaderships that the change before it has moved.
-const ROUND: [Change; 6] = [
+const CYCLE: [Change; 6] = [
     Change::Restart,
     Change::Election,
     Change::FullDisk,
@@ -34,7 +34,7 @@ const ROUND: [Change; 6] = [
 
 #[test]
 fn each_planned_change_loses_and_doubles_nothing() {
-    ship_through(ROUND.len(), 0);
+    ship_through(CYCLE.len(), 0);
 }
 
 /// It also prints the pauses. `SAPWOOD_BINARY` selects another build to compare with.
@@ -63,11 +63,11 @@ fn ship_through(changes: usize, lines_min: u32) {
     let began = wait::now();
     let mut times = Vec::new();
     for iteration in 0..changes {
-        let change = ROUND[iteration % ROUND.len()];
-        let broker = iteration / ROUND.len() % BROKERS + 1;
+        let change = CYCLE[iteration % CYCLE.len()];
+        let broker = iteration / CYCLE.len() % BROKERS + 1;
         succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &broker.to_string()]);
         let from_ms = wait::wall_ms();
-        carry_out(&mut cluster, change, broker);
+        apply_change(&mut cluster, change, broker);
         times.push((change, from_ms..wait::wall_ms()));
     }
     let time_needed = Duration::from_secs((lines_min / (2 * RATE)).into());
@@ -77,19 +77,19 @@ fn ship_through(changes: usize, lines_min: u32) {
     // Lines with `acks=1` are not visible until the followers have them.
     wait::pause(Duration::from_secs(1));
     let topic = run_sapwood(&bootstrap, "topic consume logs -e").expect("the topic is read");
-    let mut faults = Vec::new();
+    let mut anomalies = Vec::new();
     for history in &histories {
         let (lost, duplicated) = history.lost_and_duplicated(&topic);
         let library = history.library;
         let lines = history.operations.len();
         println!("{library:?}: {lines} lines, {} lost, {duplicated} duplicated", lost.len());
         print_pauses(history, &times);
-        faults.push((lost.len(), duplicated));
+        anomalies.push((lost.len(), duplicated));
     }
-    assert_eq!(faults, [(0, 0); 2], "lost and doubled lines");
+    assert_eq!(anomalies, [(0, 0); 2], "lost and doubled lines");
 }
 
-fn carry_out(cluster: &mut Cluster, change: Change, broker: usize) {
+fn apply_change(cluster: &mut Cluster, change: Change, broker: usize) {
     let bootstrap = cluster.bootstrap();
     let run = |words: &str| run_sapwood(&bootstrap, words).expect("the command succeeds");
     match change {

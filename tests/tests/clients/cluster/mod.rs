@@ -48,11 +48,11 @@ fn survives(kills: u32, stops: u32) {
         } else {
             victim.stop().expect("a clean shutdown");
         }
-        let dead = wait::now();
+        let stopped_at = wait::now();
         // Wait for more records than were in flight when the broker died.
         endurance.await_more_within(TIMEOUT, 50, &mut shipping).expect("the other brokers serve");
         let pause = &mut slowest[usize::from(is_killed)];
-        *pause = dead.elapsed().max(*pause);
+        *pause = stopped_at.elapsed().max(*pause);
         victim.restart().expect("the broker restarts");
         wait::pause(Duration::from_millis(rng.random_range(0..1_000)));
     }
@@ -97,8 +97,9 @@ fn a_single_broker_grows_into_a_cluster_that_survives_its_loss() {
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
     }
     let votes = || (quorum(&cluster) == (3, 1)).then_some(());
-    wait::until("three controllers to vote", Duration::from_secs(30), votes)
-        .unwrap_or_else(|late| panic!("{late:?}, {:?}", run_cli(&cluster, &["cluster", "quorum"])));
+    wait::until("three controllers to vote", Duration::from_secs(30), votes).unwrap_or_else(
+        |timeout| panic!("{timeout:?}, {:?}", run_cli(&cluster, &["cluster", "quorum"])),
+    );
     succeeds_in_time(&cluster, &["topic", "alter", "grows", "--replicas", "3"]);
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     // The clients know only the first broker until they refresh their metadata.

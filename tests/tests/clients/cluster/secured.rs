@@ -75,14 +75,16 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     let open = Endurance::on(cluster.bootstrap(), "open").expect("the client");
     open.run("create").expect("the topic");
     secure_controllers(&mut cluster, &key_store, &ca);
-    let mut still_open = open.ship().expect("the client starts");
-    open.await_more(100, &mut still_open).expect("records are acknowledged");
+    let mut plaintext_process = open.ship().expect("the client starts");
+    open.await_more(100, &mut plaintext_process).expect("records are acknowledged");
 
     let mut addresses = Vec::new();
-    change(&mut cluster, &mut [(&open, &mut still_open)], |one| addresses.push(add_logins(one)));
+    change(&mut cluster, &mut [(&open, &mut plaintext_process)], |one| {
+        addresses.push(add_logins(one))
+    });
     for user in [["ada", "hers"], ["broker", "theirs"]] {
-        let made = run_cli(&cluster, &["user", "create", user[0], "--password", user[1]]);
-        assert_eq!(made.code, Some(0), "{made:?}");
+        let created = run_cli(&cluster, &["user", "create", user[0], "--password", user[1]]);
+        assert_eq!(created.code, Some(0), "{created:?}");
     }
     let moved = Endurance::on(addresses.join(","), "moved").expect("the client").with(vec![
         "security.protocol=SASL_SSL".into(),
@@ -92,10 +94,10 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
         "sasl.password=hers".into(),
     ]);
     moved.run("create").expect("the topic");
-    let mut has_moved = moved.ship().expect("the client starts");
-    moved.await_more(100, &mut has_moved).expect("records are acknowledged");
+    let mut secured_process = moved.ship().expect("the client starts");
+    moved.await_more(100, &mut secured_process).expect("records are acknowledged");
 
-    let mut clients = [(&open, &mut still_open), (&moved, &mut has_moved)];
+    let mut clients = [(&open, &mut plaintext_process), (&moved, &mut secured_process)];
     // The brokers switch to the new listener for inter-broker traffic. Then ACLs are enabled.
     change(&mut cluster, &mut clients, |properties| {
         properties.set("inter.broker.listener.name", "SASL_SSL");
@@ -113,16 +115,16 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     assert_eq!(granted.code, Some(0), "{granted:?}");
     // All clients now use the new listener. Replace the certificate while connections are open, and
     // change the brokers' SASL mechanism.
-    open.finish(&mut still_open).expect("the client saw no faults");
+    open.finish(&mut plaintext_process).expect("the client saw no faults");
     authority.sign("broker", &hosts).expect("another certificate");
-    change(&mut cluster, &mut [(&moved, &mut has_moved)], |properties| {
+    change(&mut cluster, &mut [(&moved, &mut secured_process)], |properties| {
         properties
             .set("allow.everyone.if.no.acl.found", "false")
             .set("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512")
             .set("listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config", SCRAM);
     });
     moved.run("commits").expect("no acknowledged commit is lost");
-    moved.finish(&mut has_moved).expect("the client saw no faults");
+    moved.finish(&mut secured_process).expect("the client saw no faults");
     moved.verify().expect("no acknowledged record is lost");
     open.verify().expect("no acknowledged record is lost");
 }

@@ -33,7 +33,7 @@ impl Scenario {
         let seen = || std::fs::read_to_string(&path).unwrap_or_default();
         let of_word = || seen().lines().filter(|line| line.starts_with(word)).count();
         wait::until("all records to be read", LIMIT, || (of_word() >= count).then_some(()))
-            .unwrap_or_else(|late| panic!("{late:?}: {} of {count} \"{word}\"", of_word()));
+            .unwrap_or_else(|timeout| panic!("{timeout:?}: {} of {count} \"{word}\"", of_word()));
     }
 
     fn await_line(&self, words: &[&str], line: &str) {
@@ -43,7 +43,7 @@ impl Scenario {
             out.lines().any(|one| plain(one).starts_with(line)).then_some(())
         };
         wait::until(line, LIMIT, has_it)
-            .unwrap_or_else(|late| panic!("{late:?}, {:?}", run_cli(&self.cluster, words)));
+            .unwrap_or_else(|timeout| panic!("{timeout:?}, {:?}", run_cli(&self.cluster, words)));
     }
 }
 

@@ -64,14 +64,14 @@ impl Bench {
         let mut files: Vec<PathBuf> =
             fs::read_dir(&dir)?.flatten().map(|file| file.path()).collect();
         files.sort();
-        let mut faults = Vec::new();
+        let mut differences = Vec::new();
         for file in files {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             if only.as_ref().map_or_else(|| is_chosen(&name), |only| *only == name) {
-                faults.extend(self.compare(&file).with_context(|| name)?);
+                differences.extend(self.compare(&file).with_context(|| name)?);
             }
         }
-        Ok(faults)
+        Ok(differences)
     }
 
     /// Runs a file with both sets of tools, and returns the differences.
@@ -93,7 +93,7 @@ impl Bench {
         rows: &[Row],
         tool: impl Fn(&str, &[String]) -> Result<ToolOutput>,
     ) -> Result<Vec<(String, ToolOutput)>> {
-        let mut ran = Vec::new();
+        let mut outputs = Vec::new();
         let mut members = Vec::new();
         let mut instances = Vec::new();
         self.empty_files()?;
@@ -112,13 +112,13 @@ impl Bench {
                     let filled = self.filled(words);
                     let (name, arguments) = filled.split_first().context("the row is empty")?;
                     let line = words.join(" ");
-                    ran.push((line.clone(), tool(name, arguments).context(line)?));
+                    outputs.push((line.clone(), tool(name, arguments).context(line)?));
                 }
             }
         }
         leave(&mut members, &mut instances)?;
         self.clean()?;
-        Ok(ran)
+        Ok(outputs)
     }
 
     fn kafka_tool(&self, name: &str, arguments: &[String]) -> Result<ToolOutput> {

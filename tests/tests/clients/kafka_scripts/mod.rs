@@ -55,6 +55,6 @@ fn our_other_applets_print_what_kafkas_own_tools_print() {
 
 fn compare(is_chosen: impl Fn(&str) -> bool) {
     let bench = Bench::new().expect("a broker, Kafka's tools and ours");
-    let faults = bench.compare_all(is_chosen).expect("all scripts run");
-    assert!(faults.is_empty(), "{} differ\n\n{}", faults.len(), faults.join("\n\n"));
+    let differences = bench.compare_all(is_chosen).expect("all scripts run");
+    assert!(differences.is_empty(), "{} differ\n\n{}", differences.len(), differences.join("\n\n"));
 }

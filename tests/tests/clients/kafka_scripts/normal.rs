@@ -4,7 +4,7 @@ use regex::Regex;
 use sapwood_tests::peers::ToolOutput;
 
 /// Normalizes the result of a command: removes ids, times and log lines.
-pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
+pub(super) fn of(output: &ToolOutput) -> ToolOutput {
     /// Text that differs between runs, and its replacement. Nothing else may differ.
     const RULES: &[(&str, &str)] = &[
         (r"TopicId: [A-Za-z0-9_-]{22}", "TopicId: ID"),
@@ -31,7 +31,7 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
         (r"TIME( +)\t\d+ +\t", "TIME$1\tDURATION\t"),
         (r"\b[0-9]+ ms ago", "TIME ago"),
     ];
-    let mut out = ran.out.clone();
+    let mut out = output.out.clone();
     for (pattern, replacement) in RULES {
         let rule = Regex::new(pattern).expect("the rule is an expression");
         out = rule.replace_all(&out, *replacement).into_owned();
@@ -40,8 +40,8 @@ pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
     let log = r"^\s+at |^\s*\.\.\. \d+ more|^Caused by: |^\s+Suppressed: |^\[\d{4}-|^WARN |^(Exception in thread \S+ )?([a-z0-9_]+\.)+[A-Z][A-Za-z$]*(Exception|Error)[A-Za-z]*(: |$)|^joptsimple\.";
     let log = Regex::new(log).expect("the rule is an expression");
     let err: Vec<&str> =
-        ran.err.lines().filter(|line| !line.trim().is_empty() && !log.is_match(line)).collect();
-    ToolOutput { code: ran.code, out: in_order(out), err: in_order(err.join("\n")) }
+        output.err.lines().filter(|line| !line.trim().is_empty() && !log.is_match(line)).collect();
+    ToolOutput { code: output.code, out: in_order(out), err: in_order(err.join("\n")) }
 }
 
 /// Sorts the lines of output about ACLs: Kafka keeps entries and operations in sets, whose order
@@ -57,7 +57,7 @@ fn in_order(text: String) -> String {
 
 /// Shows the differences between two results, line by line.
 pub(super) fn diff(kafka: &ToolOutput, ours: &ToolOutput) -> String {
-    let code = |ran: &ToolOutput| format!("exit code {}", ran.code);
+    let code = |output: &ToolOutput| format!("exit code {}", output.code);
     let mut differences = Vec::new();
     for (kafka, ours) in [
         (code(kafka), code(ours)),

@@ -24,10 +24,10 @@ fn open_transactions_are_described_found_and_aborted() {
     let mut harness = Harness::of(Cluster::start(3).expect("three brokers"));
     harness.ours("kafka-topics", "--create --topic money --replica-assignment 1:2");
     let leader = harness.cluster.brokers[0].address();
-    let mut bank = RawProducer::connect(leader, "bank", "money");
+    let mut client = RawProducer::connect(leader, "bank", "money");
     let mut open = || {
-        let producer = bank.init(600_000);
-        assert_eq!(bank.write(producer, 0), ErrorCode::None);
+        let producer = client.init(600_000);
+        assert_eq!(client.write(producer, 0), ErrorCode::None);
     };
     open();
     assert!(both(&mut harness, "list").contains("\tOngoing"));

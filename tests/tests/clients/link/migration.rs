@@ -72,7 +72,9 @@ impl Migration {
             let original = records(&self.source, WITH_EPOCH)?;
             (records(&self.target, WITH_EPOCH)? == original).then_some(original)
         });
-        same.unwrap_or_else(|late| panic!("{late}\n{}", self.on_target("link describe kafka")))
+        same.unwrap_or_else(|timeout| {
+            panic!("{timeout}\n{}", self.on_target("link describe kafka"))
+        })
     }
 }
 
@@ -92,7 +94,7 @@ pub(super) fn await_output(bootstrap: &str, words: &str, text: &str) {
         let output = last.insert(output(bootstrap, words));
         (output.code == Some(0) && output.out.contains(text)).then_some(())
     });
-    printed.unwrap_or_else(|late| panic!("{late}\n{last:#?}"));
+    printed.unwrap_or_else(|timeout| panic!("{timeout}\n{last:#?}"));
 }
 
 /// Runs a command that may fail.

@@ -131,8 +131,8 @@ fn await_same(migration: &Migration, topic: &str, count: usize) {
         let (there, here) = last.insert(both);
         (there == here && here.len() == count).then_some(())
     });
-    same.unwrap_or_else(|late| {
-        panic!("{late}\n{last:?}\n{}", migration.on_target("link describe kafka"))
+    same.unwrap_or_else(|timeout| {
+        panic!("{timeout}\n{last:?}\n{}", migration.on_target("link describe kafka"))
     });
 }
 

@@ -12,36 +12,36 @@ use crate::migrate::assert_recommends;
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
 fn kafka_2_1_moves_in_while_leaders_die() {
-    move_in("2.1.1", "link");
+    migrate_from("2.1.1", "link");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
 fn kafka_2_8_moves_in_while_leaders_die() {
-    move_in("2.8.2", "link");
+    migrate_from("2.8.2", "link");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
 fn kafka_3_9_moves_in_while_leaders_die() {
-    move_in("3.9.1", "adopt");
+    migrate_from("3.9.1", "adopt");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
 fn kafka_4_0_moves_in_while_leaders_die() {
-    move_in("4.0.1", "adopt");
+    migrate_from("4.0.1", "adopt");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
 fn kafka_4_3_moves_in_while_leaders_die() {
-    move_in("4.3.1", "adopt");
+    migrate_from("4.3.1", "adopt");
 }
 
 /// Kills a leader of each cluster while the link copies, and one here after the switch.
 /// `recommended` is the method that `sapwood migrate` must choose.
-fn move_in(release: &str, recommended: &str) {
+fn migrate_from(release: &str, recommended: &str) {
     let mut migration = Migration::start(release, 2);
     assert_recommends(&migration.source, &release[..3], recommended);
     if release < "2.6" {

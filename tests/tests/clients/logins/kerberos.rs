@@ -16,7 +16,7 @@ const BUILD_LIMIT: Duration = Duration::from_secs(1800);
 /// A realm, with its key distribution centre on a separate port.
 struct Realm {
     dir: PathBuf,
-    _centre: Child,
+    _kdc: Child,
 }
 
 impl Realm {
@@ -31,12 +31,12 @@ impl Realm {
                  udp_preference_limit = 1\n[realms]\n{REALM} = {{\n kdc = 127.0.0.1:{port}\n}}\n"
             ),
         );
-        let place = dir.display();
+        let dir_path = dir.display();
         write(
             "kdc.conf",
             format!(
                 "[kdcdefaults]\nkdc_listen = 127.0.0.1:{port}\nkdc_tcp_listen = 127.0.0.1:{port}\n[realms]\n{REALM} = {{\n\
-                  database_name = {place}/principals\n key_stash_file = {place}/stash\n}}\n"
+                  database_name = {dir_path}/principals\n key_stash_file = {dir_path}/stash\n}}\n"
             ),
         );
         let command = |program: &str| {
@@ -44,8 +44,8 @@ impl Realm {
             command.envs(Self::variables(dir));
             command
         };
-        let made = ["create", "-s", "-P", "nobody needs it"];
-        run_checked("kdb5_util", command("/usr/sbin/kdb5_util").args(made), LIMIT)
+        let create_arguments = ["create", "-s", "-P", "nobody needs it"];
+        run_checked("kdb5_util", command("/usr/sbin/kdb5_util").args(create_arguments), LIMIT)
             .expect("a database");
         for principal in ["kafka/localhost", "ada", "eve"] {
             let name = principal.split('/').next().expect("the principal has a name");
@@ -58,9 +58,9 @@ impl Realm {
                     .expect("a principal");
             }
         }
-        let mut centre = command("/usr/sbin/krb5kdc");
-        let centre = Child::start("krb5kdc", centre.arg("-n"), &dir.join("kdc.log"));
-        Self { dir: dir.to_owned(), _centre: centre.expect("a key distribution center") }
+        let mut kdc = command("/usr/sbin/krb5kdc");
+        let kdc = Child::start("krb5kdc", kdc.arg("-n"), &dir.join("kdc.log"));
+        Self { dir: dir.to_owned(), _kdc: kdc.expect("a key distribution center") }
     }
 
     fn variables(dir: &Path) -> [(&'static str, PathBuf); 2] {

@@ -151,19 +151,22 @@ pub(super) fn connects(
     errors: &ExpectedErrors,
     mut attempt: impl FnMut(ConnectionMode, &str, &str) -> Result<(), String>,
 ) {
-    let mut faults = Vec::new();
-    let mut expect =
-        |mode: ConnectionMode, what: &str, word: Option<&str>, password: &str, topics: &str| {
-            let outcome = attempt(mode, password, &format!("{topics}-{mode}-"));
-            let is_right = match (&outcome, word) {
-                (Ok(()), None) => true,
-                (Err(output), Some(word)) => output.contains(word),
-                _ => false,
-            };
-            if !is_right {
-                faults.push(format!("{mode}, {what}: {outcome:?}"));
-            }
+    let mut failures = Vec::new();
+    let mut expect = |mode: ConnectionMode,
+                      what: &str,
+                      expected_error: Option<&str>,
+                      password: &str,
+                      topics: &str| {
+        let outcome = attempt(mode, password, &format!("{topics}-{mode}-"));
+        let is_right = match (&outcome, expected_error) {
+            (Ok(()), None) => true,
+            (Err(output), Some(expected_error)) => output.contains(expected_error),
+            _ => false,
         };
+        if !is_right {
+            failures.push(format!("{mode}, {what}: {outcome:?}"));
+        }
+    };
     for mode in modes(mechanisms) {
         expect(mode, "as ada", None, PASSWORD, "logs");
         if mode.protocol == "SASL_SSL" {
@@ -174,7 +177,7 @@ pub(super) fn connects(
             expect(mode, "a topic that is not hers", Some(errors.forbidden), PASSWORD, "secret");
         }
     }
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+    assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
 
 impl std::fmt::Display for ConnectionMode {

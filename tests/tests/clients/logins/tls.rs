@@ -50,16 +50,16 @@ fn sslyze_finds_no_weakness() {
     let (_, output) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
     let (_, rating) = output.split_once("Mozilla's \"intermediate\"").expect("a rating");
     // The certificate authority, not the broker, decides what the certificate contains.
-    let faults = rating.lines().filter(|line| line.trim().starts_with("* "));
-    let faults: Vec<_> = faults.filter(|line| !line.contains("certificate_")).collect();
-    assert!(faults.is_empty() && rating.contains(": "), "{output}");
+    let weaknesses = rating.lines().filter(|line| line.trim().starts_with("* "));
+    let weaknesses: Vec<_> = weaknesses.filter(|line| !line.contains("certificate_")).collect();
+    assert!(weaknesses.is_empty() && rating.contains(": "), "{output}");
 }
 
 /// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the
 /// description if it is an alert.
 ///
 /// The hello message is written by hand because current OpenSSL versions lack the weakest ciphers.
-fn answer(secured: &Secured, cipher: u16) -> (u8, u8) {
+fn try_cipher(secured: &Secured, cipher: u16) -> (u8, u8) {
     let extensions: [&[u8]; 3] = [
         &[0, 10, 0, 6, 0, 4, 0, 23, 0, 24], // groups: secp256r1, secp384r1
         &[0, 11, 0, 2, 1, 0],               // points: uncompressed
@@ -91,7 +91,7 @@ fn answer(secured: &Secured, cipher: u16) -> (u8, u8) {
 fn weak_ciphers_are_refused() {
     let secured = Secured::start();
     // ECDHE-ECDSA-AES128-GCM-SHA256 is accepted, so the hello message is valid.
-    assert_eq!(answer(&secured, 0xC02B).0, HANDSHAKE);
+    assert_eq!(try_cipher(&secured, 0xC02B).0, HANDSHAKE);
     for (name, cipher) in [
         ("RC4", 0xC007),
         ("RC4, without ECDHE", 0x0005),
@@ -104,6 +104,6 @@ fn weak_ciphers_are_refused() {
         ("CBC", 0xC009),
         ("RSA without forward secrecy", 0x009C),
     ] {
-        assert_eq!(answer(&secured, cipher), (ALERT, HANDSHAKE_FAILURE), "{name}");
+        assert_eq!(try_cipher(&secured, cipher), (ALERT, HANDSHAKE_FAILURE), "{name}");
     }
 }

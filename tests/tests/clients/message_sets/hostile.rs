@@ -72,16 +72,16 @@ fn attacks() -> Vec<(&'static str, Vec<u8>, ErrorCode)> {
 
 #[test]
 fn an_invalid_message_set_fails_only_its_own_partition() {
-    let mut it = Fixture::with_topic("attacked -p 2");
+    let mut fixture = Fixture::with_topic("attacked -p 2");
     let good = message(Compression::None, b"value");
     for (offset, (name, attack, code)) in (0_i64..).zip(attacks()) {
         let request = produce("attacked", [(0, attack.into()), (1, good.clone().into())]);
-        let response = it.client.call(offset as i16 % 3, &request);
+        let response = fixture.client.call(offset as i16 % 3, &request);
         let results = response.responses[0].partition_responses.iter();
         let results: Vec<_> = results.map(|one| (one.error_code, one.base_offset)).collect();
         assert_eq!(results, [(code.code(), -1), (0, offset)], "{name}");
     }
-    let response = it.client.call(0, &fetch("attacked", 0, 1000));
+    let response = fixture.client.call(0, &fetch("attacked", 0, 1000));
     assert_eq!(response.responses[0].partitions[0].high_watermark, 0);
 }
 
@@ -90,24 +90,24 @@ fn an_invalid_message_set_fails_only_its_own_partition() {
 #[test]
 fn bombs_do_not_delay_other_old_clients() {
     const BOMBS: usize = 500;
-    let mut it = Fixture::with_topic("attacked -p 2");
-    let mut attacker = TcpStream::connect(it.broker.address()).expect("the broker accepts");
+    let mut fixture = Fixture::with_topic("attacked -p 2");
+    let mut attacker = TcpStream::connect(fixture.broker.address()).expect("the broker accepts");
     let attack = produce("attacked", vec![(1, bomb().into()); BOMBS]);
     attacker.write_all(&frame(0, &attack)).expect("the request is sent");
     let requests = "sapwood_topic_produce_requests_total{topic=\"attacked\"}";
-    let begun = || (it.metric(requests) >= BOMBS as f64).then_some(());
+    let begun = || (fixture.metric(requests) >= BOMBS as f64).then_some(());
     wait::until("the attack to begin", LIMIT, begun).expect("the broker reads the request");
 
     let good = wrapper(Compression::Gzip, &message(Compression::None, b"value"));
-    it.write(0, &produce("attacked", [(0, good.into())]));
-    assert!(!it.read(0, &fetch("attacked", 0, 1000)).expect("no error").is_empty());
+    fixture.write(0, &produce("attacked", [(0, good.into())]));
+    assert!(!fixture.read(0, &fetch("attacked", 0, 1000)).expect("no error").is_empty());
 
     attacker.set_nonblocking(true).expect("a mode");
     let answered = attacker.peek(&mut [0]).map_err(|error| error.kind());
     assert_eq!(answered, Err(ErrorKind::WouldBlock), "the others have waited for the attacker");
-    let peak = peak_bytes(it.broker.pid());
+    let peak = peak_bytes(fixture.broker.pid());
     assert!(peak < 1 << 30, "the broker has used {peak} bytes");
-    it.broker.kill();
+    fixture.broker.kill();
 }
 
 /// Regression: each of these connections kept 8 MiB, without a limit for all of them. Later, the
@@ -115,15 +115,15 @@ fn bombs_do_not_delay_other_old_clients() {
 #[tokio::test]
 async fn consumers_that_never_read_hold_limited_memory_and_do_not_stall_other_addresses() {
     const HELD: &str = "sapwood_memory_pool_bytes{category=\"responses\"}";
-    let mut it = Fixture::with_topic("unread -p 1");
-    it.write(9, &produce("unread", vec![(0, zeros(Compression::None, 200_000)); 40]));
-    it.write(9, &produce("unread", [(0, zeros(Compression::Lz4, 600_000))]));
+    let mut fixture = Fixture::with_topic("unread -p 1");
+    fixture.write(9, &produce("unread", vec![(0, zeros(Compression::None, 200_000)); 40]));
+    fixture.write(9, &produce("unread", [(0, zeros(Compression::Lz4, 600_000))]));
     let request = fetch("unread", 0, i32::MAX);
     let mut attackers = Vec::new();
     for _ in 0..60 {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.bind("127.0.0.2:0".parse().expect("an address")).expect("a loopback address");
-        let attacker = socket.connect(it.broker.address()).await.expect("the broker accepts");
+        let attacker = socket.connect(fixture.broker.address()).await.expect("the broker accepts");
         let mut attacker = attacker.into_std().expect("a socket");
         attacker.set_nonblocking(false).expect("a mode");
         attacker.set_read_timeout(Some(LIMIT)).expect("a read timeout");
@@ -131,11 +131,11 @@ async fn consumers_that_never_read_hold_limited_memory_and_do_not_stall_other_ad
         attacker.peek(&mut [0]).expect("the response begins");
         attackers.push(attacker);
     }
-    let held = it.metric(HELD);
+    let held = fixture.metric(HELD);
     assert!(held > 0.0 && held < 256e6, "the responses hold {held} bytes");
-    let large = it.read(0, &fetch("unread", 40, i32::MAX)).expect("no error");
+    let large = fixture.read(0, &fetch("unread", 40, i32::MAX)).expect("no error");
     assert!(!large.is_empty(), "another consumer does not get the compressed batch");
     drop(attackers);
-    let is_free = || (it.metric(HELD) < 1.0).then_some(());
+    let is_free = || (fixture.metric(HELD) < 1.0).then_some(());
     wait::until("the memory to be freed", LIMIT, is_free).expect("no response is left");
 }

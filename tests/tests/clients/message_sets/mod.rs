@@ -150,22 +150,22 @@ fn an_old_consumer_advances_past_transaction_markers() {
 
 #[test]
 fn a_large_batch_is_converted_and_a_huge_one_gets_an_error() {
-    let mut it = Fixture::with_topic("large -p 1");
+    let mut fixture = Fixture::with_topic("large -p 1");
     for len in [9 << 20, 65 << 20] {
-        it.write(9, &produce("large", [(0, zeros(Compression::Zstd, len))]));
+        fixture.write(9, &produce("large", [(0, zeros(Compression::Zstd, len))]));
     }
-    assert!(!it.read(2, &fetch("large", 0, 1 << 20)).expect("no error").is_empty());
+    assert!(!fixture.read(2, &fetch("large", 0, 1 << 20)).expect("no error").is_empty());
     let refused = Err(ErrorCode::UnsupportedForMessageFormat.code());
-    assert_eq!(it.read(2, &fetch("large", 1, 1 << 20)), refused);
+    assert_eq!(fixture.read(2, &fetch("large", 1, 1 << 20)), refused);
 }
 
 /// Consumers before Fetch 3 always list their partitions in the same order.
 #[test]
 fn no_partition_starves_if_a_response_cannot_have_records_of_all() {
     const PARTITIONS: i32 = 12;
-    let mut it = Fixture::with_topic(&format!("busy -p {PARTITIONS}"));
+    let mut fixture = Fixture::with_topic(&format!("busy -p {PARTITIONS}"));
     let batch = zeros(Compression::None, 1_000_000);
-    it.write(9, &produce("busy", (0..PARTITIONS).map(|index| (index, batch.clone()))));
+    fixture.write(9, &produce("busy", (0..PARTITIONS).map(|index| (index, batch.clone()))));
     // The batches also exceed the fetch size.
     let mut request = fetch("busy", 0, 1000);
     let first = request.topics[0].partitions[0].clone();
@@ -173,7 +173,7 @@ fn no_partition_starves_if_a_response_cannot_have_records_of_all() {
     request.topics[0].partitions = all.collect();
     let mut starved: BTreeSet<i32> = (0..PARTITIONS).collect();
     let served = wait::until("records of every partition", LIMIT, || {
-        let response = it.client.call(0, &request);
+        let response = fixture.client.call(0, &request);
         let results = &response.responses[0].partitions;
         assert!(results.iter().map(|one| one.partition_index).eq(0..PARTITIONS));
         let served = results.iter().filter(|one| one.records.iter().any(|set| !set.is_empty()));
@@ -187,25 +187,25 @@ fn no_partition_starves_if_a_response_cannot_have_records_of_all() {
 
 #[test]
 fn conversions_are_counted_and_can_be_disabled_for_consumers() {
-    let mut it = Fixture::with_topic("counted -p 1");
+    let mut fixture = Fixture::with_topic("counted -p 1");
     let two = produce("counted", [(0, message(Compression::None, b"value").repeat(2).into())]);
-    it.write(0, &two);
-    it.write(9, &one_record("counted", 120_000));
+    fixture.write(0, &two);
+    fixture.write(9, &one_record("counted", 120_000));
     let all = fetch("counted", 0, 1000);
     for version in [3, 4] {
-        it.read(version, &all).expect("no error");
+        fixture.read(version, &all).expect("no error");
     }
     let counts = ["produce", "fetch"].map(|api| {
         let name = format!("kafka_server_brokertopicmetrics_{api}messageconversions_total");
-        it.metric(&format!("{name}{{topic=\"counted\"}}"))
+        fixture.metric(&format!("{name}{{topic=\"counted\"}}"))
     });
     assert_eq!(counts, [2.0, 3.0]);
 
-    it.run("topic config set counted message.downconversion.enable=false");
-    let code = wait::until("the setting to apply", LIMIT, || it.read(3, &all).err());
+    fixture.run("topic config set counted message.downconversion.enable=false");
+    let code = wait::until("the setting to apply", LIMIT, || fixture.read(3, &all).err());
     assert_eq!(code.expect("an error"), ErrorCode::UnsupportedVersion.code());
-    it.read(4, &all).expect("current consumers are not affected");
-    it.write(0, &two);
+    fixture.read(4, &all).expect("current consumers are not affected");
+    fixture.write(0, &two);
 }
 
 /// Kafka kept these offsets in ZooKeeper, so clients neither look for a coordinator nor retry.

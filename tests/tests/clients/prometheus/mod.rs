@@ -294,14 +294,14 @@ fn grafana_can_import_the_dashboard() {
     let list = dashboard["templating"]["list"].as_array().expect("variables");
     assert_eq!((&list[0]["name"], &list[0]["type"]), (&"datasource".into(), &"datasource".into()));
     let mut ids = BTreeSet::new();
-    let mut taken = BTreeSet::new();
+    let mut occupied = BTreeSet::new();
     for panel in dashboard["panels"].as_array().expect("panels") {
         assert!(ids.insert(panel["id"].as_i64()), "duplicate panel id: {}", panel["title"]);
         let side = |key: &str| panel["gridPos"][key].as_i64().expect("a number");
         assert!(side("x") + side("w") <= 24, "{}", panel["title"]);
         for x in side("x")..side("x") + side("w") {
             for y in side("y")..side("y") + side("h") {
-                assert!(taken.insert((x, y)), "{} overlaps another panel", panel["title"]);
+                assert!(occupied.insert((x, y)), "{} overlaps another panel", panel["title"]);
             }
         }
         if panel["targets"].is_array() {

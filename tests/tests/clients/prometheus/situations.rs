@@ -67,7 +67,7 @@ impl Monitored {
         let of_page = |page: Samples| page.of_metric(metric).map(|(_, value)| value).sum::<f64>();
         let sum = || pages().map(of_page).sum::<f64>();
         wait::until(metric, LIMIT, || Some(sum()).filter(|sum| is_expected(*sum)))
-            .unwrap_or_else(|late| panic!("{late:?}: {}", sum()))
+            .unwrap_or_else(|timeout| panic!("{timeout:?}: {}", sum()))
     }
 
     /// Begins to move a partition of 4 MB from broker 1 to broker 2, so slowly that the move does

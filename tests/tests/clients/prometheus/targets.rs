@@ -27,13 +27,13 @@ fn sapwood(words: &str) {
 #[ignore = "slow: Prometheus has to scrape the broker several times"]
 fn a_secured_broker_is_scraped_with_a_password_over_tls() {
     let dir = TempDir::new().expect("a directory");
-    let safe = text(&dir.path().join("safe"));
+    let config_dir = text(&dir.path().join("safe"));
     let port = free_port();
-    sapwood(&format!("server secure {safe} --host 127.0.0.1 --port {port}"));
+    sapwood(&format!("server secure {config_dir} --host 127.0.0.1 --port {port}"));
     let http = std::iter::repeat_with(address).find(|http| http.port() != port + 1);
     let http = http.expect("an address");
     let mut properties = Properties::alone(dir.path());
-    let lines = fs::read_to_string(format!("{safe}/127.0.0.1.properties")).expect("the file");
+    let lines = fs::read_to_string(format!("{config_dir}/127.0.0.1.properties")).expect("the file");
     for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
         properties.set(key, &value.replace("://:", "://127.0.0.1:"));
     }
@@ -42,12 +42,13 @@ fn a_secured_broker_is_scraped_with_a_password_over_tls() {
     let command = Command::new(binary().expect("the binary"));
     let _broker = Sapwood::launch(&properties, command).expect("a broker");
 
-    let admin = format!("--command-config {safe}/admin.properties");
-    let password = format!("{safe}/p");
+    let admin = format!("--command-config {config_dir}/admin.properties");
+    let password = format!("{config_dir}/p");
     fs::write(&password, "a long password\n").expect("a file");
     sapwood(&format!("{admin} user create prometheus --password-file {password}"));
     sapwood(&format!("{admin} acl create --allow prometheus --operation describe --cluster"));
-    let login = format!("--user prometheus --password-file {password} --ca-file {safe}/ca.pem");
+    let login =
+        format!("--user prometheus --password-file {password} --ca-file {config_dir}/ca.pem");
     let arguments = format!("--target {http} --cluster main {login}");
     let prometheus = Prometheus::generated(&arguments).expect("a Prometheus");
     prometheus.assert_alerts("sapwood_active_controller{cluster=\"main\"} == 1", &[]);

@@ -60,7 +60,7 @@ fn join(name: &str) -> JoinGroupRequest {
 }
 
 fn sync(version: i16, name: &str, member_id: &StrBytes) -> SyncGroupRequest {
-    let share = new!(sync_group_request::SyncGroupRequestAssignment {
+    let member_assignment = new!(sync_group_request::SyncGroupRequestAssignment {
         member_id: member_id.clone(),
         assignment: Bytes::from_static(ASSIGNMENT),
     });
@@ -70,7 +70,7 @@ fn sync(version: i16, name: &str, member_id: &StrBytes) -> SyncGroupRequest {
         member_id: member_id.clone(),
         protocol_type: when(version >= 5, Some(text("consumer"))),
         protocol_name: when(version >= 5, Some(text("range"))),
-        assignments: vec![share],
+        assignments: vec![member_assignment],
     })
 }
 

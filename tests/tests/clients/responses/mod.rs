@@ -51,8 +51,8 @@ fn responses_are_those_of_kafka_except_for_the_listed_differences() {
     }
     let unlisted = versions.iter().map(|(text, versions)| format!("{text}, in {versions:?}"));
     let stale = stale.iter().map(|row| format!("listed, but does not occur: {row:?}"));
-    let complaints: Vec<_> = unlisted.chain(stale).collect();
-    assert!(complaints.is_empty(), "\n{}", complaints.join("\n"));
+    let failures: Vec<_> = unlisted.chain(stale).collect();
+    assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
 
 /// Runs the script against Sapwood and a release of Kafka, and returns the differences.
@@ -70,7 +70,7 @@ fn compare(release: &str, versions: Versions) -> Vec<known::Difference> {
     let for_kafka = advertised();
     let ours = run(Session::new("Sapwood", sapwood.properties(), for_sapwood, versions));
     let serving = wait_until_serving(properties.address(), START_LIMIT);
-    serving.unwrap_or_else(|late| panic!("{late}\n{}", kafka.output_tail()));
+    serving.unwrap_or_else(|timeout| panic!("{timeout}\n{}", kafka.output_tail()));
     let theirs = run(Session::new("Kafka", &properties, for_kafka, versions));
     ours.differences(&theirs)
 }

@@ -137,14 +137,15 @@ impl Session {
             let errors = Field::of(&response).errors();
             (!TRANSIENT.iter().any(|error| errors.contains(&error.code()))).then_some(response)
         });
-        answered.unwrap_or_else(|late| panic!("{} {:?} {version}: {late}", self.broker, R::KEY))
+        answered
+            .unwrap_or_else(|timeout| panic!("{} {:?} {version}: {timeout}", self.broker, R::KEY))
     }
 
     /// Waits until the broker has applied all earlier changes of the metadata. Kafka responds
     /// before that.
     ///
-    /// A quota serves as a barrier. Kafka shows a change while it still applies the others of its
-    /// batch, so it takes two.
+    /// A quota serves as a barrier. Kafka may show a change before it has applied the rest of the
+    /// same batch, so this sets two barriers.
     pub(crate) fn settle(&mut self) {
         for _ in 0..2 {
             self.barriers += 1;

@@ -36,12 +36,12 @@ fn member(group: &str, member_epoch: i32) -> StreamsGroupHeartbeatRequest {
 }
 
 fn join(group: &str, change: fn(&mut Subtopology)) -> StreamsGroupHeartbeatRequest {
-    let mut part =
+    let mut subtopology =
         new!(Subtopology { subtopology_id: text("0"), source_topics: vec![text("stream")] });
-    change(&mut part);
+    change(&mut subtopology);
     StreamsGroupHeartbeatRequest {
         rebalance_timeout_ms: TIMEOUT_MS,
-        topology: Some(Topology { epoch: 0, subtopologies: vec![part] }),
+        topology: Some(Topology { epoch: 0, subtopologies: vec![subtopology] }),
         active_tasks: Some(Vec::new()),
         standby_tasks: Some(Vec::new()),
         warmup_tasks: Some(Vec::new()),
@@ -69,7 +69,7 @@ fn members(session: &mut Session, version: i16) {
     session.check("not static", version, &member(group, -2));
     let other = |request| StreamsGroupHeartbeatRequest { member_id: text("two"), ..request };
     session.check("unknown member", version, &other(member(group, 1)));
-    let changed = join(group, |part| part.subtopology_id = text("1"));
+    let changed = join(group, |subtopology| subtopology.subtopology_id = text("1"));
     session.check("other topology", version, &other(changed));
     if version == 0 {
         let last =
@@ -84,20 +84,27 @@ fn topologies(session: &mut Session, version: i16) {
         new!(TopicInfo { name: text(name), partitions })
     }
     let changes: [(_, fn(&mut Subtopology)); 8] = [
-        ("missing source", |part| part.source_topics.push(text("unknown"))),
+        ("missing source", |subtopology| subtopology.source_topics.push(text("unknown"))),
         // The topic cannot be created, so it stays missing.
-        ("missing changelog", |part| {
-            part.state_changelog_topics
+        ("missing changelog", |subtopology| {
+            subtopology
+                .state_changelog_topics
                 .push(TopicInfo { replication_factor: 9, ..internal("changelog", 0) });
         }),
-        ("wrong partitions", |part| {
-            part.repartition_source_topics.push(internal("read", 7));
+        ("wrong partitions", |subtopology| {
+            subtopology.repartition_source_topics.push(internal("read", 7));
         }),
-        ("pattern", |part| part.source_topic_regex.push(text(".*"))),
-        ("internal topic", |part| part.source_topics.push(text("__consumer_offsets"))),
-        ("invalid name", |part| part.source_topics.push(text("no spaces"))),
-        ("fixed changelog", |part| part.state_changelog_topics.push(internal("fixed", 2))),
-        ("no writer", |part| part.repartition_source_topics.push(internal("unwritten", 0))),
+        ("pattern", |subtopology| subtopology.source_topic_regex.push(text(".*"))),
+        ("internal topic", |subtopology| {
+            subtopology.source_topics.push(text("__consumer_offsets"))
+        }),
+        ("invalid name", |subtopology| subtopology.source_topics.push(text("no spaces"))),
+        ("fixed changelog", |subtopology| {
+            subtopology.state_changelog_topics.push(internal("fixed", 2))
+        }),
+        ("no writer", |subtopology| {
+            subtopology.repartition_source_topics.push(internal("unwritten", 0))
+        }),
     ];
     for (case, change) in changes {
         session.check(case, version, &join(&format!("{case}-{version}"), change));

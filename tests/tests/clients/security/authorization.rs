@@ -15,13 +15,13 @@ fn acls_limit_what_a_user_can_do_and_see() {
         operator(&open, &["topic", "create", topic]);
     }
     let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
-    let may = |command: &[&str]| with(&ada, command);
+    let as_ada = |command: &[&str]| with(&ada, command);
     let refused = |command: &[&str]| {
-        let output = may(command);
+        let output = as_ada(command);
         assert_eq!(output.code, Some(4), "{command:?}: {output:?}");
         output
     };
-    assert_eq!(may(&["topic", "list", "--no-headers"]).out, "");
+    assert_eq!(as_ada(&["topic", "list", "--no-headers"]).out, "");
     refused(&["topic", "describe", "logs"]);
     refused(&["topic", "describe", "not-there"]);
     refused(&["topic", "create", "hers"]);
@@ -38,8 +38,8 @@ fn acls_limit_what_a_user_can_do_and_see() {
     );
     // New ACLs also apply to open connections, so a client that retries succeeds.
     run_checked("librdkafka", &mut librdkafka("logs", &ada), LIMIT).expect("a round trip");
-    assert!(may(&["topic", "list"]).out.contains("logs"));
-    assert!(!may(&["topic", "list"]).out.contains("secret"));
+    assert!(as_ada(&["topic", "list"]).out.contains("logs"));
+    assert!(!as_ada(&["topic", "list"]).out.contains("secret"));
     refused(&["topic", "delete", "logs", "-y"]);
     refused(&["topic", "alter", "logs", "-c", "retention.ms=1000"]);
 

@@ -29,10 +29,10 @@ fn metrics_are_served_over_tls_and_show_when_certificates_expire() {
     let _broker = Sapwood::start_with(secure).expect("a broker");
     let page = get(&format!("https://{http}/metrics"), &authority.certificate());
     let page = page.expect("the page is served");
-    let ends = page.lines().find_map(|line| {
+    let expiry = page.lines().find_map(|line| {
         line.strip_prefix("sapwood_certificate_expiry_timestamp_seconds{listener=\"SSL\"} ")
     });
-    let ends: u64 = ends.and_then(|ends| ends.parse().ok()).expect("the metric exists");
-    assert!(ends > 1_800_000_000, "{ends}");
+    let expiry: u64 = expiry.and_then(|expiry| expiry.parse().ok()).expect("the metric exists");
+    assert!(expiry > 1_800_000_000, "{expiry}");
     assert!(get(&format!("http://{http}/metrics"), &authority.certificate()).is_err());
 }

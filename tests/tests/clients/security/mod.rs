@@ -29,7 +29,7 @@ fn librdkafka(topic: &str, settings: &[String]) -> Command {
 }
 
 /// Checks that records written to one broker are replicated to all.
-fn copies(cluster: &Cluster) {
+fn assert_replicates(cluster: &Cluster) {
     let settings = [format!("bootstrap.servers={}", cluster.bootstrap()), "acks=all".into()];
     run_checked("librdkafka", &mut librdkafka("copied", &settings), LIMIT).expect("a round trip");
     let in_sync = wait::until("three in-sync replicas", LIMIT, || {
@@ -86,7 +86,7 @@ fn brokers_and_controllers_connect_to_each_other_over_tls() {
             .set("authorizer.class.name", AUTHORIZER)
             .set("super.users", "User:CN=node;User:ANONYMOUS");
     });
-    copies(&cluster.expect("three brokers"));
+    assert_replicates(&cluster.expect("three brokers"));
 }
 
 #[test]
@@ -171,8 +171,8 @@ fn only_clients_with_a_valid_password_can_log_in() {
     let wrong = with(&wrong);
     assert_eq!(wrong.code, Some(4), "{wrong:?}");
     assert!(wrong.err.contains("Invalid username or password"), "{wrong:?}");
-    let nobody = with(&["security.protocol=SSL"]);
-    assert_ne!(nobody.code, Some(0), "{nobody:?}");
+    let anonymous = with(&["security.protocol=SSL"]);
+    assert_ne!(anonymous.code, Some(0), "{anonymous:?}");
     // The client may end before the broker has logged the error.
     for words in ["a client failed to authenticate", "the client has not authenticated"] {
         wait::until(words, LIMIT, || broker.child().output().contains(words).then_some(()))
@@ -192,5 +192,5 @@ fn brokers_log_in_to_each_other() {
             .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
             .set("listener.name.sasl_plaintext.plain.sasl.jaas.config", &jaas);
     });
-    copies(&cluster.expect("three brokers"));
+    assert_replicates(&cluster.expect("three brokers"));
 }

@@ -12,10 +12,10 @@ fn kafkas_own_script_sets_and_shows_quotas() {
         let arguments = [&["--bootstrap-server", &address], arguments].concat();
         apache::run_tool("org.apache.kafka.tools.ConfigCommand", &arguments).expect("output")
     };
-    let whose = ["--entity-type", "users", "--entity-name", "ada"];
+    let entity = ["--entity-type", "users", "--entity-name", "ada"];
     let add = ["--alter", "--add-config", "producer_byte_rate=1000,consumer_byte_rate=2000"];
-    configs(&[&add[..], &whose].concat());
-    let shown = configs(&[&["--describe"], &whose[..]].concat());
+    configs(&[&add[..], &entity].concat());
+    let shown = configs(&[&["--describe"], &entity[..]].concat());
     assert!(shown.contains("Quota configs for user-principal 'ada' are"), "{shown}");
     assert!(shown.contains("producer_byte_rate=1000.0"), "{shown}");
 }

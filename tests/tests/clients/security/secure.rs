@@ -10,18 +10,18 @@ use super::{LIMIT, librdkafka};
 #[test]
 fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = dir.path().join("safe");
+    let config_dir = dir.path().join("safe");
     let port = free_port();
-    let made = text(&folder);
-    sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
-    let again = CmdOutput::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
+    let config_path = text(&config_dir);
+    sapwood(&format!("server secure {config_path} --port {port} --host 127.0.0.8"));
+    let again = CmdOutput::by_sapwood(&["server", "secure", &config_path]).expect("sapwood runs");
     assert!(
         again.err.contains("choose another directory"),
         "existing files must be kept: {again:?}"
     );
 
-    let _broker = start(&folder, "127.0.0.8", port);
-    let admin = folder.join("admin.properties").display().to_string();
+    let _broker = start(&config_dir, "127.0.0.8", port);
+    let admin = config_dir.join("admin.properties").display().to_string();
     let operator = |command: &[&str]| {
         let output = CmdOutput::by_sapwood(&[&["--command-config", &admin], command].concat());
         let output = output.expect("sapwood runs");
@@ -34,7 +34,7 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let settings = [
         format!("bootstrap.servers={address}"),
         "security.protocol=SASL_SSL".into(),
-        format!("ssl.ca.location={made}/ca.pem"),
+        format!("ssl.ca.location={config_path}/ca.pem"),
         "sasl.mechanism=SCRAM-SHA-512".into(),
         "sasl.username=ada".into(),
         "sasl.password=hers".into(),

@@ -90,8 +90,8 @@ fn a_client_reauthenticates_without_losing_records() {
     });
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
-    let made = ["-b", &open, "user", "create", "ada", "--password", "hers"];
-    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    let created = ["-b", &open, "user", "create", "ada", "--password", "hers"];
+    assert_eq!(CmdOutput::by_sapwood(&created).expect("sapwood runs").code, Some(0));
     let dir = tempfile::tempdir().expect("a directory");
     let jaas = format!("sasl.jaas.config={MODULE} username=\"ada\" password=\"hers\";");
     let bootstrap = format!("bootstrap.servers={address}");
@@ -143,8 +143,8 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
     for user in ["ada", "bob"] {
-        let made = ["-b", &open, "user", "create", user, "--password", "his"];
-        assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+        let created = ["-b", &open, "user", "create", user, "--password", "his"];
+        assert_eq!(CmdOutput::by_sapwood(&created).expect("sapwood runs").code, Some(0));
     }
     let dir = tempfile::tempdir().expect("a directory");
     let settings = |user: &str, password: &str, more: &str| {
@@ -171,9 +171,9 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
         let last = output.lines().rfind(|line| line.contains("User:ada")).expect("a token");
         last.split_whitespace().map(str::to_owned).collect::<Vec<_>>()
     };
-    let made = row(&theirs(&ada, &create).expect("a token"));
-    let id = &made[0];
-    let secret = &made[1];
+    let created = row(&theirs(&ada, &create).expect("a token"));
+    let id = &created[0];
+    let secret = &created[1];
     let by_token = settings(id, secret, " tokenauth=\"true\"");
     let listed = ["--bootstrap-server", &address, "--command-config", &by_token, "--list"];
     let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &listed);

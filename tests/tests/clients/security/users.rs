@@ -5,7 +5,7 @@ use sapwood_tests::fixtures::logins::{add_logins, login, with};
 use sapwood_tests::peers::apache;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_checked};
 
-use super::{LIMIT, copies, librdkafka};
+use super::{LIMIT, assert_replicates, librdkafka};
 
 pub(super) const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
@@ -32,8 +32,8 @@ fn a_user_can_log_in_with_every_mechanism_until_deleted() {
         assert_eq!(wrong.code, Some(4), "{mechanism}: {wrong:?}");
     }
 
-    let made = user(&["passwd", "a,b=c"]).out;
-    let password = made.lines().next().and_then(|line| line.strip_prefix("password of a,b=c: "));
+    let created = user(&["passwd", "a,b=c"]).out;
+    let password = created.lines().next().and_then(|line| line.strip_prefix("password of a,b=c: "));
     let settings = login(&address, "SCRAM-SHA-512", "a,b=c", password.expect("a password"));
     assert_eq!(with(&settings, &["topic", "list"]).code, Some(0));
     let listed = user(&["list", "--no-headers"]).out;
@@ -85,13 +85,13 @@ fn brokers_log_in_as_a_user_of_their_cluster() {
     });
     let mut cluster = cluster.expect("three brokers");
     let bootstrap = cluster.bootstrap();
-    let made = ["-b", &bootstrap, "user", "create", "broker", "--password", "theirs"];
-    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    let created = ["-b", &bootstrap, "user", "create", "broker", "--password", "theirs"];
+    assert_eq!(CmdOutput::by_sapwood(&created).expect("sapwood runs").code, Some(0));
     for broker in &mut cluster.brokers {
         let restarted = broker.restart_with(|properties| {
             properties.set("inter.broker.listener.name", "SASL_PLAINTEXT");
         });
         restarted.expect("a broker");
     }
-    copies(&cluster);
+    assert_replicates(&cluster);
 }

@@ -45,7 +45,7 @@ pub(super) struct Harness {
     pub(super) workers: Vec<Child>,
     pub(super) cluster: Cluster,
     is_secured: bool,
-    pages: Vec<SocketAddr>,
+    http_addresses: Vec<SocketAddr>,
     client: TestClient,
     runtime: Runtime,
     dir: TempDir,
@@ -70,11 +70,11 @@ impl Harness {
     }
 
     fn start(brokers: usize, settings: &str, is_secured: bool) -> Self {
-        let page = |_| SocketAddr::from(([127, 0, 0, 1], free_port()));
-        let pages: Vec<_> = (0..brokers).map(page).collect();
+        let http_address = |_| SocketAddr::from(([127, 0, 0, 1], free_port()));
+        let http_addresses: Vec<_> = (0..brokers).map(http_address).collect();
         let cluster = Cluster::start_with(brokers, |id, properties| {
             properties
-                .set("http.listener", &pages[id - 1].to_string())
+                .set("http.listener", &http_addresses[id - 1].to_string())
                 .set("group.share.max.record.lock.duration.ms", "600000");
             if is_secured {
                 properties.enable_scram_and_acls();
@@ -95,7 +95,7 @@ impl Harness {
             workers: Vec::new(),
             cluster,
             is_secured,
-            pages,
+            http_addresses,
             client,
             runtime,
             dir,
@@ -171,7 +171,7 @@ impl Harness {
             all.sort_by_key(|got| got.at_ms);
             is_met(&all).then_some(all)
         });
-        all.unwrap_or_else(|late| panic!("{queue}: {late}\n{}", self.describe(queue)))
+        all.unwrap_or_else(|timeout| panic!("{queue}: {timeout}\n{}", self.describe(queue)))
     }
 
     /// Returns the brokers' view of a queue, which says why it is stuck.
@@ -199,14 +199,17 @@ impl Harness {
             let mut read = self.runtime.block_on(self.client.read_all(&topic, 1)).ok()?;
             read.remove(&partition(&topic, 0)).filter(|all| is_met(all))
         });
-        all.unwrap_or_else(|late| panic!("{queue}: {late}"))
+        all.unwrap_or_else(|timeout| panic!("{queue}: {timeout}"))
     }
 
-    /// Waits until a counter, summed over the running brokers, is at least `least`. Returns it.
-    pub(super) fn counted(&self, sample: &str, least: f64) -> f64 {
+    /// Waits until a counter, summed over the running brokers, reaches `minimum`. Returns it.
+    pub(super) fn counted(&self, sample: &str, minimum: f64) -> f64 {
         let sum = wait::until_slowly(sample, LIMIT, || {
-            let all = self.pages.iter().filter_map(|page| Samples::of(*page).ok()?.get(sample));
-            Some(all.sum()).filter(|sum| *sum >= least)
+            let all = self
+                .http_addresses
+                .iter()
+                .filter_map(|http_address| Samples::of(*http_address).ok()?.get(sample));
+            Some(all.sum()).filter(|sum| *sum >= minimum)
         });
         sum.expect("the brokers count it")
     }
@@ -217,10 +220,10 @@ async fn create(client: &TestClient, queue: &str, brokers: i32, settings: &str) 
         assignment: vec![ids.into_iter().map(NodeId).collect()],
         ..topic
     };
-    let letters =
+    let dead_letters =
         NewTopic::new(format!("dlq.{queue}")).config("errors.deadletterqueue.group.enable", "true");
     let records = NewTopic::new(queue).config("min.insync.replicas", brokers.min(2).to_string());
-    for topic in [on(records, (1..=brokers.min(3)).collect()), on(letters, vec![brokers])] {
+    for topic in [on(records, (1..=brokers.min(3)).collect()), on(dead_letters, vec![brokers])] {
         client.create(topic).await.expect("a topic");
     }
     let settings = format!("share.auto.offset.reset=earliest {settings}").replace("{}", queue);

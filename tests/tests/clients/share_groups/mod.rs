@@ -25,10 +25,11 @@ fn accepted(all: &[Delivery]) -> BTreeSet<usize> {
     all.iter().filter(|got| got.is_accepted).map(|got| got.offset).collect()
 }
 
-fn header<'a>(letter: &'a consumer::Record, name: &str) -> &'a str {
-    let header = letter.headers.iter().find(|header| header.key == name);
+fn header<'a>(dead_letter: &'a consumer::Record, name: &str) -> &'a str {
+    let header = dead_letter.headers.iter().find(|header| header.key == name);
     let value = header.and_then(|header| header.value.as_deref());
-    str::from_utf8(value.unwrap_or_else(|| panic!("{name} is missing: {letter:?}"))).expect("text")
+    str::from_utf8(value.unwrap_or_else(|| panic!("{name} is missing: {dead_letter:?}")))
+        .expect("text")
 }
 
 #[test]
@@ -57,8 +58,8 @@ fn earlier_java_clients_accept_and_release_records() {
     ["4.1.2", "4.2.2", "4.3.1"].into_iter().for_each(sends_whole_batches);
 }
 
-/// The second delivery has one record of the batch. The broker would have to open the batch to send
-/// less than all of it.
+/// The second delivery has one record of the batch. The broker would have to decode the batch to
+/// send less than all of it.
 fn sends_whole_batches(java: &'static str) {
     let mut harness = Harness::new(1, "");
     harness.java = java;
@@ -69,7 +70,8 @@ fn sends_whole_batches(java: &'static str) {
         let deliveries: Vec<_> = all.iter().map(|got| (got.offset, got.count)).collect();
         let expected: Vec<_> = (0..100).map(|offset| (offset, 1)).chain([(0, 2)]).collect();
         assert_eq!(deliveries, expected, "{queue}");
-        let bytes = |way| format!("sapwood_topic_bytes_{way}_total{{topic=\"{queue}\"}}");
+        let bytes =
+            |direction| format!("sapwood_topic_bytes_{direction}_total{{topic=\"{queue}\"}}");
         let twice = 2.0 * harness.counted(&bytes("in"), 1.0);
         assert!(harness.counted(&bytes("out"), twice) <= twice, "{queue}");
     }
@@ -83,8 +85,8 @@ fn members_that_log_in_need_only_to_read_their_topic_even_with_dead_letters() {
     harness.work(1, 0, 10);
     for queue in CLIENTS {
         harness.until(queue, |all| accepted(all) == [1, 2].into());
-        let letters = harness.dead_letters(queue, |all| !all.is_empty());
-        assert_eq!(letters[0].value.as_deref(), Some(&b"x"[..]), "{queue}");
+        let dead_letters = harness.dead_letters(queue, |all| !all.is_empty());
+        assert_eq!(dead_letters[0].value.as_deref(), Some(&b"x"[..]), "{queue}");
     }
     harness.assert_no("error");
 }
@@ -115,15 +117,16 @@ fn keeps_dead_letters(outage: Duration) {
     harness.cluster.brokers[4].restart().expect("the broker restarts");
     for queue in CLIENTS {
         let has_all = |all: &[consumer::Record]| {
-            all.iter().map(|letter| header(letter, "own")).collect::<BTreeSet<_>>().len() == 1000
+            all.iter().map(|dead_letter| header(dead_letter, "own")).collect::<BTreeSet<_>>().len()
+                == 1000
         };
-        for letter in harness.dead_letters(queue, has_all) {
-            let about = |name| header(&letter, &format!("__dlq.errors.{name}"));
+        for dead_letter in harness.dead_letters(queue, has_all) {
+            let about = |name| header(&dead_letter, &format!("__dlq.errors.{name}"));
             let found = ["topic", "partition", "offset", "group", "message"].map(about);
-            let own = header(&letter, "own");
+            let own = header(&dead_letter, "own");
             assert_eq!(found, [queue, "0", own, queue, "Offset rejected by client."]);
-            assert_eq!(letter.key.as_deref(), Some(own.as_bytes()));
-            assert_eq!(letter.value.as_deref(), Some(&b"x"[..]));
+            assert_eq!(dead_letter.key.as_deref(), Some(own.as_bytes()));
+            assert_eq!(dead_letter.value.as_deref(), Some(&b"x"[..]));
         }
     }
     harness.assert_no("error poll");
@@ -136,16 +139,19 @@ fn a_released_record_waits_longer_each_time_and_ends_as_a_dead_letter() {
     harness.write(&[vec![record("l")], vec![record("a"); 100]].concat());
     harness.work(1, 0, 10);
     for queue in CLIENTS {
-        let letters = harness.dead_letters(queue, |all| !all.is_empty());
-        let about = |name| header(&letters[0], &format!("__dlq.errors.{name}"));
+        let dead_letters = harness.dead_letters(queue, |all| !all.is_empty());
+        let about = |name| header(&dead_letters[0], &format!("__dlq.errors.{name}"));
         assert_eq!(["offset", "delivery.count"].map(about), ["0", "5"], "{queue}");
         let all = harness.until(queue, |_| true);
-        let tries: Vec<_> = all.iter().filter(|got| got.offset == 0).collect();
-        assert!(tries.iter().map(|got| got.count).eq(1..=5), "{queue}: {tries:?}");
-        for (pair, least_ms) in tries.windows(2).zip([1000, 2000, 4000, 4000]) {
-            assert!(pair[1].at_ms - pair[0].at_ms >= least_ms, "{queue}: {tries:?}");
+        let attempts: Vec<_> = all.iter().filter(|got| got.offset == 0).collect();
+        assert!(attempts.iter().map(|got| got.count).eq(1..=5), "{queue}: {attempts:?}");
+        for (pair, min_ms) in attempts.windows(2).zip([1000, 2000, 4000, 4000]) {
+            assert!(pair[1].at_ms - pair[0].at_ms >= min_ms, "{queue}: {attempts:?}");
         }
-        assert!(tries[4].at_ms - tries[3].at_ms < 8000, "{queue} has no maximum: {tries:?}");
+        assert!(
+            attempts[4].at_ms - attempts[3].at_ms < 8000,
+            "{queue} has no maximum: {attempts:?}"
+        );
         assert_eq!(accepted(&all[..all.len() - 1]).len(), 100, "{queue}: the others must flow");
     }
     harness.assert_no("error");
@@ -258,7 +264,8 @@ fn a_stuck_key_blocks_only_itself_and_a_busy_key_does_not_resend_its_batch() {
     for queue in CLIENTS {
         let all = harness.until(queue, |all| accepted(all).len() >= 1000);
         assert!(all.iter().map(|got| got.offset).eq([0].into_iter().chain(2..1002)), "{queue}");
-        let bytes = |way| format!("sapwood_topic_bytes_{way}_total{{topic=\"{queue}\"}}");
+        let bytes =
+            |direction| format!("sapwood_topic_bytes_{direction}_total{{topic=\"{queue}\"}}");
         let stored = harness.counted(&bytes("in"), 1.0);
         assert!(harness.counted(&bytes("out"), stored) <= 5.0 * stored, "{queue}");
     }

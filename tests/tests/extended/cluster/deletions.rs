@@ -101,10 +101,10 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
     write(&cluster.brokers[0], 10);
     let follower = cluster.brokers[1].pid();
     signal::freeze(follower);
-    let late = delete(&cluster.brokers[0], 5, 500);
+    let timed_out = delete(&cluster.brokers[0], 5, 500);
     let done = delete(&cluster.brokers[0], 6, 30_000);
     signal::thaw(follower);
-    assert_eq!(late, (TIMED_OUT, -1));
+    assert_eq!(timed_out, (TIMED_OUT, -1));
     assert_eq!(done, (0, 6), "one replica remains in sync");
 }
 

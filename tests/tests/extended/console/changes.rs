@@ -47,8 +47,8 @@ async fn any_broker_shows_and_changes_the_whole_cluster() {
     change_broker_settings(console_client);
     reset_and_delete_a_group(console_client, &client, &topic).await;
 
-    let coin = Record::new(topic.clone(), "a coin").partition(partition(&topic, 0).partition);
-    let _undecided = client.leave_open("undecided", coin).await.expect("a transaction");
+    let record = Record::new(topic.clone(), "a coin").partition(partition(&topic, 0).partition);
+    let _open_transaction = client.leave_open("undecided", record).await.expect("a transaction");
     console_client.sees("/transactions", "orders-0 10 undecided");
 
     cluster.brokers[2].kill();
@@ -194,9 +194,9 @@ async fn the_forms_work_in_a_browser() {
     let user = vec![("user".to_owned(), Some("ada".to_owned()))];
     client.admin().alter_quotas(&user, &quota).await.expect("a quota");
     console_client.sees("/groups/py", "Lag over time");
-    let pictures = target_dir().join("console");
-    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+    let screenshots = target_dir().join("console");
+    std::fs::create_dir_all(&screenshots).expect("a directory for pictures");
     let mut node = browser_script("console_forms.js").expect("a browser");
-    node.arg(format!("http://{}", console_client.address)).arg(pictures);
+    node.arg(format!("http://{}", console_client.address)).arg(screenshots);
     assert!(node.status().expect("node runs").success(), "see the output of the browser");
 }

@@ -25,7 +25,7 @@ fn prints(bootstrap: &str, words: &str, wanted: &str) -> String {
         printed = plain(&run_sapwood(bootstrap, words).unwrap_or_else(|error| error.to_string()));
         printed.contains(wanted).then_some(())
     });
-    seen.unwrap_or_else(|late| panic!("{late}: {printed}"));
+    seen.unwrap_or_else(|timeout| panic!("{timeout}: {printed}"));
     printed
 }
 
@@ -38,13 +38,13 @@ async fn take_jobs(client: &TestClient) -> (ShareConsumer, Vec<Delivery>) {
     client.write(records).await.expect("the records");
     let mut member =
         ShareConsumer::new(&client.cluster(), ShareOptions::in_group("workers"), vec![jobs]);
-    let mut taken = Vec::new();
-    while taken.len() < 3 {
+    let mut deliveries = Vec::new();
+    while deliveries.len() < 3 {
         let more = member.poll(LIMIT).await.expect("records");
-        assert!(!more.is_empty(), "{taken:?}");
-        taken.extend(more);
+        assert!(!more.is_empty(), "{deliveries:?}");
+        deliveries.extend(more);
     }
-    (member, taken)
+    (member, deliveries)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -61,9 +61,9 @@ async fn every_tool_explains_why_a_queue_is_stuck() {
         "set share.key.order",
     );
     prints("group config list workers --own", "share.key.order true");
-    let (mut member, taken) = take_jobs(&client).await;
-    member.acknowledge(&taken[1], AcknowledgeType::Release);
-    member.acknowledge(&taken[2], AcknowledgeType::Reject);
+    let (mut member, deliveries) = take_jobs(&client).await;
+    member.acknowledge(&deliveries[1], AcknowledgeType::Release);
+    member.acknowledge(&deliveries[2], AcknowledgeType::Reject);
     member.commit().await.expect("the acknowledgements are stored");
 
     let reasons = [
@@ -196,8 +196,8 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     let at = cluster.bootstrap();
     let client = TestClient::to(cluster.brokers[0].address());
     run_sapwood(&at, "queue create jobs --group workers --key-order").expect("a queue");
-    let (mut member, taken) = take_jobs(&client).await;
-    for job in taken[1..].iter() {
+    let (mut member, deliveries) = take_jobs(&client).await;
+    for job in deliveries[1..].iter() {
         member.acknowledge(job, AcknowledgeType::Reject);
     }
     member.commit().await.expect("the acknowledgements are stored");
@@ -214,12 +214,12 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
     prints(&at, "queue replay workers", "replayed 0");
     prints(&at, "topic consume jobs -o 4 -e -f %k", "bc");
 
-    let letter = Record::new(TopicName::new("dlq.jobs").expect("a name"), "job")
+    let dead_letter = Record::new(TopicName::new("dlq.jobs").expect("a name"), "job")
         .header("__dlq.errors.topic", "gone")
         .header("__dlq.errors.partition", "0")
         .header("__dlq.errors.offset", "0")
         .header("__dlq.errors.group", "workers");
-    client.write([letter]).await.expect("a letter");
+    client.write([dead_letter]).await.expect("a letter");
     assert_fails(replay(), "Still to replay: 1");
     assert_fails(
         console_client.submit(path, &[("group", "workers"), ("skip", "1")]),

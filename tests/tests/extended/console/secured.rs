@@ -21,13 +21,13 @@ fn sapwood(words: &str) {
 fn a_user_reaches_all_brokers_of_a_secured_cluster_within_the_acls() {
     let dir = tempfile::tempdir().expect("a directory");
     let consoles = HOSTS.map(|_| ConsoleClient::of_free_port());
-    let folder = dir.path().join("safe");
+    let config_dir = dir.path().join("safe");
     let port = free_port();
     let hosts = HOSTS.join(" --host ");
-    sapwood(&format!("server secure {} --port {port} --host {hosts}", text(&folder)));
+    sapwood(&format!("server secure {} --port {port} --host {hosts}", text(&config_dir)));
     let _brokers = thread::scope(|scope| {
         let starting = [0, 1, 2].map(|at| {
-            let mut properties = Properties::secured(&folder, HOSTS[at], port);
+            let mut properties = Properties::secured(&config_dir, HOSTS[at], port);
             properties.set("http.listener", &consoles[at].address.to_string());
             scope.spawn(move || Sapwood::start_from(properties).expect("a broker"))
         });
@@ -39,7 +39,7 @@ fn a_user_reaches_all_brokers_of_a_secured_cluster_within_the_acls() {
         "acl create --allow ada --producer --consumer --topic logs --group hers",
         "acl create --allow ada --operation describe --cluster",
     ] {
-        sapwood(&format!("--command-config {}/admin.properties {command}", text(&folder)));
+        sapwood(&format!("--command-config {}/admin.properties {command}", text(&config_dir)));
     }
 
     let ada = consoles.each_ref().map(|console| console.logged_in("ada:hers"));

@@ -47,7 +47,7 @@ fn write_and_erase(pipeline: &Pipeline) {
 fn assert_erased(pipeline: &Pipeline) {
     let dir = pipeline.0.properties().log_dir();
     wait::until_slowly("the erasure", ERASED_MAX, || copies(&dir).is_empty().then_some(()))
-        .unwrap_or_else(|late| panic!("{late}: {:?}", copies(&dir)));
+        .unwrap_or_else(|timeout| panic!("{timeout}: {:?}", copies(&dir)));
 }
 
 #[test]

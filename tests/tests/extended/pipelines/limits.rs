@@ -17,10 +17,10 @@ async fn the_trash_of_a_tenant_counts_against_its_quotas() {
         pipeline.write(&format!("team-{topic}"), 1, bytes).await;
         pipeline.run(&format!("topic delete team-{topic} -y"));
     }
-    let is_trimmed = || {
+    let is_purged = || {
         (pipeline.run("topic list --deleted -o name") == "team-a.old\nteam-b.new\n").then_some(())
     };
-    wait::until_slowly("the purges", LIMIT, is_trimmed).expect("the tenant's trash is purged");
+    wait::until_slowly("the purges", LIMIT, is_purged).expect("the tenant's trash is purged");
     let is_logged = || {
         (pipeline.0.child().output().matches("purged a deleted topic early").count() == 2)
             .then_some(())
@@ -39,23 +39,23 @@ async fn a_deleted_topic_that_fits_its_quota_is_kept_whenever_it_is_deleted() {
         pipeline.run(&format!("topic create {topic}"));
         pipeline.write(topic, 1, 70_000).await;
     }
-    // The deletions spread over more than one interval of the trash.
+    // The deletions spread over more than one periodic check of the trash.
     for topic in &topics {
         pipeline.run(&format!("topic delete {topic} -y"));
         wait::pause(Duration::from_millis(100));
     }
-    // The purge of a later deletion shows that the trash has looked at all earlier ones.
+    // The purge of a later deletion shows that the broker has checked all earlier ones.
     pipeline.run("quota set --topic last.* --storage 100kB");
     for topic in ["last.purged", "last.kept"] {
         pipeline.run(&format!("topic create {topic}"));
         pipeline.write(topic, 1, 70_000).await;
         pipeline.run(&format!("topic delete {topic} -y"));
     }
-    let trimmed = || {
+    let after_purge = || {
         let kept = pipeline.run("topic list --deleted -o name");
         (!kept.contains("last.purged")).then_some(kept)
     };
     let kept =
-        wait::until_slowly("the purge", LIMIT, trimmed).expect("the tenant's trash is purged");
+        wait::until_slowly("the purge", LIMIT, after_purge).expect("the tenant's trash is purged");
     assert_eq!(kept.lines().count(), topics.len() + 1, "{kept}");
 }

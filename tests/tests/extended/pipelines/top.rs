@@ -44,7 +44,7 @@ impl Top {
         self.0.wait_for(part, |text| text.contains(part)).expect(part)
     }
 
-    fn loses(&self, part: &str) {
+    fn await_absent(&self, part: &str) {
         self.0.wait_for(part, |text| !text.contains(part)).expect("the text disappears");
     }
 
@@ -209,7 +209,7 @@ fn the_keys_work_while_the_broker_hangs_and_the_figures_return_with_it() {
     top.sees("The cluster does not answer. The figures are");
     top.lists(&["logs"]);
     pipeline.0.restart().expect("a restart");
-    top.loses("The cluster does not answer");
+    top.await_absent("The cluster does not answer");
 
     signal::freeze(pipeline.0.pid());
     top.sees("The cluster does not answer");
@@ -221,7 +221,7 @@ fn the_keys_work_while_the_broker_hangs_and_the_figures_return_with_it() {
     connecting.sees("Connecting");
     connecting.press("q").assert_ends_with(0);
     signal::thaw(pipeline.0.pid());
-    top.loses("The cluster does not answer");
+    top.await_absent("The cluster does not answer");
 }
 
 #[test]

@@ -395,10 +395,10 @@ async fn a_default_quota_for_users_does_not_pause_dead_letters() {
     queue.write(1);
     queue.run("quota set --user * --produce 1KB");
     let mut ada = queue.join("ada");
-    for (offset, letters) in [(0, 1.0), (1, 2.0)] {
+    for (offset, dead_letter_count) in [(0, 1.0), (1, 2.0)] {
         assert_eq!(ada.acquire_offsets(1), [offset]);
         ada.acknowledge(offset..offset + 1, AcknowledgeType::Reject);
-        queue.await_count("dead_letters", "", letters);
+        queue.await_count("dead_letters", "", dead_letter_count);
     }
     let failures =
         format!("sapwood_share_dead_letter_failures_total{{group=\"{GROUP}\",topic=\"{TOPIC}\"}}");

@@ -82,8 +82,8 @@ impl OperatedQueue {
         ada.leave();
     }
 
-    async fn post(&self, letters: impl IntoIterator<Item = Record>) {
-        self.client().write(letters).await.expect("the letters");
+    async fn produce(&self, records: impl IntoIterator<Item = Record>) {
+        self.client().write(records).await.expect("the letters");
     }
 
     /// Returns the committed jobs, by partition and offset.
@@ -92,12 +92,13 @@ impl OperatedQueue {
         read.expect("the jobs").into_values().flatten().collect()
     }
 
-    /// Posts 3,000 dead letters, and starts a replay that a quota slows down. Returns when it has
+    /// Writes 3,000 dead letters, and starts a replay that a quota slows down. Returns when it has
     /// committed some.
     async fn begin_slow_replay(&self) -> Child {
-        let padded =
-            |number: i64| dead_letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 100));
-        self.post((0..3_000).map(padded)).await;
+        let padded = |number: i64| {
+            dead_letter(GROUP, TOPIC, 0, number).header("noise", incompressible(number, 100))
+        };
+        self.produce((0..3_000).map(padded)).await;
         self.run("quota set --client slow --produce 5kB");
         let mut command = self.command("queue replay workers -X client.id=slow");
         let child =
@@ -111,7 +112,7 @@ impl OperatedQueue {
     async fn recreate_dead_letter_topic(&self, count: i64) {
         self.run("topic delete dlq.jobs -y");
         self.run("queue create jobs -g workers");
-        self.post((0..count).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
+        self.produce((0..count).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     }
 
     async fn assert_replayed_once_and_in_order(&self) {
@@ -122,10 +123,22 @@ impl OperatedQueue {
 
 /// Returns a dead letter as the broker writes it. Its value is its offset.
 fn dead_letter(group: &str, topic: &str, partition: i32, offset: i64) -> Record {
-    signed(Record::new(name(DEAD_LETTERS), offset.to_string()), group, topic, partition, offset)
+    with_dlq_headers(
+        Record::new(name(DEAD_LETTERS), offset.to_string()),
+        group,
+        topic,
+        partition,
+        offset,
+    )
 }
 
-fn signed(record: Record, group: &str, topic: &str, partition: i32, offset: i64) -> Record {
+fn with_dlq_headers(
+    record: Record,
+    group: &str,
+    topic: &str,
+    partition: i32,
+    offset: i64,
+) -> Record {
     record
         .header("__dlq.errors.topic", topic.to_owned())
         .header("__dlq.errors.partition", partition.to_string())
@@ -134,7 +147,7 @@ fn signed(record: Record, group: &str, topic: &str, partition: i32, offset: i64)
 }
 
 /// Returns bytes that cannot be compressed.
-fn noise(seed: i64, len: usize) -> Vec<u8> {
+fn incompressible(seed: i64, len: usize) -> Vec<u8> {
     let next = |state: &u64| Some(state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
     let states = std::iter::successors(Some(seed as u64), next);
     states.skip(2).map(|state| (state >> 56) as u8).take(len).collect()
@@ -161,7 +174,7 @@ async fn a_new_queue_has_safe_defaults_and_shows_its_lag_before_the_first_worker
          set share.redelivery.backoff.ms=1000\n"
     );
     assert!(queue.run("topic config get dead-mail retention.ms").contains("2592000000"));
-    queue.post([Record::new(name("mail"), "job")]).await;
+    queue.produce([Record::new(name("mail"), "job")]).await;
     let offsets = queue.client().admin().share_offsets("mail").await.expect("the offsets");
     assert_eq!(Vec::from_iter(offsets.values().map(|offset| offset.lag)), [Some(1)]);
 }
@@ -230,7 +243,7 @@ async fn a_job_returns_to_the_partition_of_its_key() {
     queue.run("queue create jobs -g workers");
     // Of 12 partitions, murmur2 maps the key to 4, and crc32 to 3.
     let keyed = |partition: i32| dead_letter(GROUP, TOPIC, partition, partition.into()).key("a");
-    queue.post([keyed(4), keyed(3), keyed(7), dead_letter(GROUP, TOPIC, 9, 9)]).await;
+    queue.produce([keyed(4), keyed(3), keyed(7), dead_letter(GROUP, TOPIC, 9, 9)]).await;
     let mut seen = 0;
     for (partitioner, wanted) in [
         ("auto", [4, 3, 4, 9]),
@@ -241,11 +254,15 @@ async fn a_job_returns_to_the_partition_of_its_key() {
         queue.replay(&format!("--from-start --partitioner {partitioner}"));
         let mut jobs = queue.jobs(12).await;
         jobs.sort_by_key(|job| job.timestamp);
-        let place = |value: &str| {
+        let partition_of = |value: &str| {
             let job = jobs[seen..].iter().find(|it| it.value.as_deref() == Some(value.as_bytes()));
             job.expect(value).partition.partition
         };
-        assert_eq!(["4", "3", "7", "9"].map(place), wanted.map(PartitionIndex), "{partitioner}");
+        assert_eq!(
+            ["4", "3", "7", "9"].map(partition_of),
+            wanted.map(PartitionIndex),
+            "{partitioner}"
+        );
         seen = jobs.len();
     }
 }
@@ -255,12 +272,18 @@ async fn a_forged_dead_letter_does_not_steer_a_replay_and_can_be_skipped() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic create payments");
     queue.run("topic config set jobs max.message.bytes=10000");
-    let oversized = signed(Record::new(name(DEAD_LETTERS), noise(1, 50_000)), GROUP, TOPIC, 0, 0);
+    let oversized = with_dlq_headers(
+        Record::new(name(DEAD_LETTERS), incompressible(1, 50_000)),
+        GROUP,
+        TOPIC,
+        0,
+        0,
+    );
     queue
-        .post([
+        .produce([
             dead_letter(GROUP, TOPIC, 0, 1),
             dead_letter(GROUP, "payments", 0, 0),
-            signed(dead_letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
+            with_dlq_headers(dead_letter(GROUP, TOPIC, 0, 0), GROUP, "payments", 0, 0),
             dead_letter("others", TOPIC, 0, 0),
             Record::new(name(DEAD_LETTERS), "no letter"),
             dead_letter(GROUP, TOPIC, -1, 0),
@@ -309,8 +332,16 @@ async fn a_replay_stops_at_a_failure_and_continues_there_after_the_remedy() {
             "topic config unset mail max.message.bytes",
         ),
     ] {
-        let mail = signed(Record::new(name(DEAD_LETTERS), noise(1, 5_000)), GROUP, "mail", 0, 0);
-        queue.post([dead_letter(GROUP, TOPIC, 0, 0), mail, dead_letter(GROUP, TOPIC, 0, 1)]).await;
+        let mail = with_dlq_headers(
+            Record::new(name(DEAD_LETTERS), incompressible(1, 5_000)),
+            GROUP,
+            "mail",
+            0,
+            0,
+        );
+        queue
+            .produce([dead_letter(GROUP, TOPIC, 0, 0), mail, dead_letter(GROUP, TOPIC, 0, 1)])
+            .await;
         queue.run(fault);
         assert_eq!(queue.replay("").0, [1, 0, 1, 2], "{fault}");
         let before = queue.client().read_as(&name(TOPIC), 1, Isolation::ReadUncommitted).await;
@@ -335,7 +366,7 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
         producer.begin_transaction().expect("it begins");
         producer.write(Record::new(name(topic), "undecided")).await.expect("it is written");
         let empty = Record { value: None, ..dead_letter(GROUP, TOPIC, 0, 1) };
-        queue.post([Record::new(name(TOPIC), "job"), empty]).await;
+        queue.produce([Record::new(name(TOPIC), "job"), empty]).await;
         queue.refuses("queue replay workers --skip-failed", 1, "an open transaction holds back");
         producer.abort_transaction().await.expect("it ends");
         let has_ended =
@@ -348,7 +379,7 @@ async fn an_open_transaction_ends_a_replay_without_a_loss() {
 #[tokio::test]
 async fn a_replay_counts_the_dead_letters_that_were_deleted_before_it() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post((0..4).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
+    queue.produce((0..4).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     queue.replay("-n 1");
     queue.run("topic trim dlq.jobs --offset 3 -y");
     let (counts, report) = queue.replay("");
@@ -371,9 +402,10 @@ async fn a_replay_says_that_a_share_group_has_the_name_of_its_position() {
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_replay_advances_under_a_low_quota() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    let padded =
-        |number| dead_letter(GROUP, TOPIC, 0, number).header("noise", noise(number, 1_000));
-    queue.post((0..300).map(padded)).await;
+    let padded = |number| {
+        dead_letter(GROUP, TOPIC, 0, number).header("noise", incompressible(number, 1_000))
+    };
+    queue.produce((0..300).map(padded)).await;
     queue.run("quota set --topic jobs --produce 5KiB");
     let output = queue.command("queue replay workers").output().expect("it runs");
     assert!(output.status.success(), "{output:?}");
@@ -386,7 +418,9 @@ async fn a_replay_advances_under_a_low_quota() {
 #[ignore = "slow: it outlasts a transaction"]
 async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 300_000))]).await;
+    queue
+        .produce([dead_letter(GROUP, TOPIC, 0, 0).header("noise", incompressible(0, 300_000))])
+        .await;
     queue.run("quota set --topic jobs --produce 5KiB");
     let output = queue.command("queue replay workers --timeout 1h").output().expect("it runs");
     assert!(output.status.success(), "{output:?}");
@@ -394,14 +428,14 @@ async fn a_longer_timeout_lets_a_large_job_pass_a_low_quota() {
 }
 
 /// Makes a dead letter without content, and lets `reuse` free the offset of its job. A replay must
-/// not take the next record there.
+/// not mistake the next record at that offset for the job.
 async fn assert_no_mistaken_replay(reuse: impl FnOnce(&mut OperatedQueue)) {
     let mut queue = OperatedQueue::created(WITHOUT_CONTENT, |_| {}).await;
     queue.write(1);
     queue.reject(0..1, 1).await;
     assert_eq!(queue.replay("--dry-run").0, [1, 0, 0, 0]);
     reuse(&mut queue);
-    queue.post([Record::new(name(TOPIC), "unrelated")]).await;
+    queue.produce([Record::new(name(TOPIC), "unrelated")]).await;
     let (counts, report) = queue.replay("");
     assert_eq!(counts, [0, 0, 1, 1]);
     assert!(report.to_string().contains("has another record now"), "{report}");
@@ -458,7 +492,9 @@ async fn a_replay_that_was_killed_continues_without_a_loss_or_a_repetition() {
 #[tokio::test]
 async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 900_000))]).await;
+    queue
+        .produce([dead_letter(GROUP, TOPIC, 0, 0).header("noise", incompressible(0, 900_000))])
+        .await;
     let transaction = || queue.try_run("txn describe workers.replay -o json").out;
     // A quota stalls each replay after it has written the job. The timeout tells their transactions
     // apart.
@@ -495,7 +531,7 @@ async fn a_signal_aborts_the_transaction_of_its_own_replay_only() {
 #[tokio::test]
 async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post((0..3).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
+    queue.produce((0..3).map(|offset| dead_letter(GROUP, TOPIC, 0, offset))).await;
     let (_, closed) = std::io::pipe().expect("a pipe");
     for (options, out) in [("", Stdio::null()), (" -q", Stdio::null()), ("", closed.into())] {
         let mut replay = queue.command(&format!("queue replay workers --from-start -n 1{options}"));
@@ -513,9 +549,9 @@ async fn an_unfinished_replay_from_the_start_says_how_to_continue() {
 async fn a_replay_names_a_dead_letter_before_it_skips_it() {
     let queue = OperatedQueue::created("", |_| {}).await;
     queue.run("topic config set jobs max.message.bytes=1000");
-    let oversized = dead_letter(GROUP, TOPIC, 0, 0).header("noise", noise(0, 5_000));
+    let oversized = dead_letter(GROUP, TOPIC, 0, 0).header("noise", incompressible(0, 5_000));
     for (offset, failing) in [dead_letter(GROUP, "gone", 0, 0), oversized].into_iter().enumerate() {
-        queue.post([failing]).await;
+        queue.produce([failing]).await;
         let words = "queue replay workers --skip-failed -q -o csv";
         let (_, closed) = std::io::pipe().expect("a pipe");
         let without_stderr = queue.command(words).stderr(closed).output().expect("it runs");
@@ -543,7 +579,7 @@ async fn a_replay_stops_if_its_dead_letter_topic_is_recreated() {
 #[tokio::test]
 async fn a_replay_refuses_the_position_of_another_topic() {
     let queue = OperatedQueue::created("", |_| {}).await;
-    queue.post([dead_letter(GROUP, TOPIC, 0, 0)]).await;
+    queue.produce([dead_letter(GROUP, TOPIC, 0, 0)]).await;
     queue.replay("");
     let admin = queue.client().admin();
     for (group, remedy) in [
@@ -603,12 +639,12 @@ async fn the_position_outlives_the_retention_of_offsets() {
         it.set("offsets.retention.minutes", "1").set("offsets.retention.check.interval.ms", "1000");
     })
     .await;
-    queue.post([dead_letter(GROUP, TOPIC, 0, 0)]).await;
+    queue.produce([dead_letter(GROUP, TOPIC, 0, 0)]).await;
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
     let admin = queue.client().admin();
     let has_expired =
         async || admin.committed_offsets("workers.replay").await.is_ok_and(|it| it.is_empty());
     wait::until_async("the expiry", 3 * LIMIT, has_expired).await.expect("they expire");
-    queue.post([dead_letter(GROUP, TOPIC, 0, 1)]).await;
+    queue.produce([dead_letter(GROUP, TOPIC, 0, 1)]).await;
     assert_eq!(queue.replay("").0, [1, 0, 0, 0]);
 }

@@ -103,8 +103,9 @@ async fn compacted_records_do_not_become_dead_letters() {
 async fn the_copy_of_a_link_gets_no_dead_letters() {
     let source = Sapwood::start().expect("a source");
     let queue = Queue::start(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await;
-    let letters = NewTopic::new(DEAD_LETTERS).config("errors.deadletterqueue.group.enable", "true");
-    TestClient::to(source.address()).create(letters).await.expect("a topic");
+    let dead_letter_topic =
+        NewTopic::new(DEAD_LETTERS).config("errors.deadletterqueue.group.enable", "true");
+    TestClient::to(source.address()).create(dead_letter_topic).await.expect("a topic");
     let link = LinkSpec {
         name: "old".into(),
         bootstrap: source.address().to_string(),
@@ -145,7 +146,7 @@ async fn a_group_continues_in_an_undeleted_topic() {
     assert_eq!(queue.join("bob").acquire_offsets(9), [2, 3, 4]);
 }
 
-/// An unclean election can lose a state, or records that it calls accepted.
+/// An unclean election can lose share state, or records that the state marks as accepted.
 #[tokio::test]
 async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
     for lost in [TopicName::SHARE_GROUP_STATE, TOPIC] {
@@ -156,11 +157,11 @@ async fn lost_state_and_lost_records_cause_no_record_to_be_skipped() {
         ada.acknowledge(0..5, AcknowledgeType::Accept);
         queue.set(&[("share.auto.offset.reset", "latest")]).await.expect("it is valid");
         queue.broker.stop().expect("it stops");
-        for folder in
+        for entry in
             std::fs::read_dir(queue.broker.properties().log_dir()).expect("the log dir").flatten()
         {
-            if folder.file_name().to_string_lossy().starts_with(lost) {
-                std::fs::remove_dir_all(folder.path()).expect("it is removed");
+            if entry.file_name().to_string_lossy().starts_with(lost) {
+                std::fs::remove_dir_all(entry.path()).expect("it is removed");
             }
         }
         queue.broker.restart().expect("it starts");
@@ -254,15 +255,15 @@ async fn no_record_is_skipped_or_repeated_while_each_broker_is_killed() {
         while seen.len() < wanted {
             assert!(began.elapsed() < LIMIT, "{} records in round {round}", seen.len());
             let polled = consumer.poll(Duration::from_secs(1)).await.expect("records");
-            let places = Vec::from_iter(
+            let positions = Vec::from_iter(
                 polled.iter().map(|it| (it.record.partition.clone(), it.record.offset)),
             );
-            assert!(places.iter().all(|place| !confirmed.contains(place)));
+            assert!(positions.iter().all(|position| !confirmed.contains(position)));
             for delivery in polled.iter() {
                 consumer.acknowledge(delivery, AcknowledgeType::Accept);
             }
-            seen.extend(places.clone());
-            confirmed.extend(consumer.commit().await.map(|()| places).unwrap_or_default());
+            seen.extend(positions.clone());
+            confirmed.extend(consumer.commit().await.map(|()| positions).unwrap_or_default());
         }
         if let Some(broker) = cluster.brokers.get_mut(round) {
             broker.kill();

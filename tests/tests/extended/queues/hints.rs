@@ -83,60 +83,60 @@ impl Leaders {
 
 #[tokio::test]
 async fn a_fetch_does_not_wait_while_another_leader_has_a_backlog() {
-    let mut it = Leaders::start("").await;
+    let mut leaders = Leaders::start("").await;
     for _ in 0..2 {
-        it.write();
+        leaders.write();
     }
-    it.assert_hinted();
-    assert_eq!(it.busy.acquire_offsets(1), [1]);
-    // The job takes longer than one hint holds.
+    leaders.assert_hinted();
+    assert_eq!(leaders.busy.acquire_offsets(1), [1]);
+    // The job takes longer than one hint is valid.
     let began = wait::now();
     while began.elapsed() < QUIET {
-        it.assert_hinted();
+        leaders.assert_hinted();
     }
-    assert_eq!(it.busy.acquire_offsets(1), [2]);
-    it.await_quiet();
-    it.busy.acknowledge(1..2, AcknowledgeType::Release);
-    it.assert_hinted();
+    assert_eq!(leaders.busy.acquire_offsets(1), [2]);
+    leaders.await_quiet();
+    leaders.busy.acknowledge(1..2, AcknowledgeType::Release);
+    leaders.assert_hinted();
 }
 
 #[tokio::test]
 async fn a_backlog_behind_the_limit_on_locks_is_hinted_only_when_there_is_capacity() {
-    let mut it = Leaders::start("share.partition.max.record.locks=100").await;
+    let mut leaders = Leaders::start("share.partition.max.record.locks=100").await;
     for _ in 0..101 {
-        it.write();
+        leaders.write();
     }
     let mut held = 0;
     while held < 100 {
-        held += it.busy.take(100).len();
+        held += leaders.busy.take(100).len();
     }
-    it.await_quiet();
-    it.busy.acknowledge(1..2, AcknowledgeType::Accept);
-    it.assert_hinted();
+    leaders.await_quiet();
+    leaders.busy.acknowledge(1..2, AcknowledgeType::Accept);
+    leaders.assert_hinted();
 }
 
 #[tokio::test]
 async fn a_record_is_hinted_only_after_its_backoff() {
-    let mut it = Leaders::start("share.redelivery.backoff.ms=8000").await;
-    it.write();
-    it.busy.take(1);
-    it.await_quiet();
-    it.busy.acknowledge(1..2, AcknowledgeType::Release);
-    assert!(!it.is_cut_short(QUIET));
-    it.assert_hinted();
-    assert_eq!(it.busy.take(1), [(1, 2)]);
+    let mut leaders = Leaders::start("share.redelivery.backoff.ms=8000").await;
+    leaders.write();
+    leaders.busy.take(1);
+    leaders.await_quiet();
+    leaders.busy.acknowledge(1..2, AcknowledgeType::Release);
+    assert!(!leaders.is_cut_short(QUIET));
+    leaders.assert_hinted();
+    assert_eq!(leaders.busy.take(1), [(1, 2)]);
 }
 
 #[tokio::test]
 async fn hints_stop_if_no_member_comes_for_the_records_and_resume_with_a_delivery() {
-    let mut it = Leaders::start("share.record.lock.duration.ms=3000").await;
+    let mut leaders = Leaders::start("share.record.lock.duration.ms=3000").await;
     for _ in 0..2 {
-        it.write();
+        leaders.write();
     }
-    it.assert_hinted();
-    it.await_quiet();
-    it.write();
-    assert!(!it.is_cut_short(QUIET));
-    it.busy.take(1);
-    it.assert_hinted();
+    leaders.assert_hinted();
+    leaders.await_quiet();
+    leaders.write();
+    assert!(!leaders.is_cut_short(QUIET));
+    leaders.busy.take(1);
+    leaders.assert_hinted();
 }

@@ -123,8 +123,8 @@ async fn imported_files_need_no_acl_and_stay_hidden_from_others() {
 
     assert!(eve.text(id).await.is_err());
     assert_eq!(eve.ask(&format!("GET /subjects/{SUBJECT}/versions/1")).await, Err(40301));
-    let thief = proto("message Thief { Common common = 1; }", Some((FILE, 1)));
-    assert_eq!(eve.register("own-value", &thief).await, Err(40301));
+    let unauthorized_import = proto("message Thief { Common common = 1; }", Some((FILE, 1)));
+    assert_eq!(eve.register("own-value", &unauthorized_import).await, Err(40301));
     assert_eq!(eve.ask(&format!("DELETE /subjects/{SUBJECT}")).await, Err(40301));
 
     assert_eq!(register(&eve, "own").await, id, "another tenant may use the same file");

@@ -311,7 +311,7 @@ fn nothing_changes_if_any_change_is_impossible() {
 fn mistakes_in_a_file_are_located_and_never_look_like_a_difference() {
     let operator = Operator::at("127.0.0.1:1");
     let acl = |more: &str| format!("acls: [{{principal: a, resource: topic, name: t, {more}}}]");
-    let laughs = (0..20).map(|at| format!("- &a{} [*a{at}, *a{at}, *a{at}, *a{at}]\n", at + 1));
+    let alias_bomb = (0..20).map(|at| format!("- &a{} [*a{at}, *a{at}, *a{at}, *a{at}]\n", at + 1));
     for (text, expected) in [
         ("", "the file is empty"),
         ("[]", "expected a map"),
@@ -335,7 +335,7 @@ fn mistakes_in_a_file_are_located_and_never_look_like_a_difference() {
         (&acl("operations: []"), "acls[0].operations: the list is empty"),
         (&acl("operations: [Read], host: 10.0.0.0/33"), "acls[0].host"),
         (&"- ".repeat(100_000), "levels deep"),
-        (&format!("- &a0 x\n{}", laughs.collect::<String>()), "aliases expand"),
+        (&format!("- &a0 x\n{}", alias_bomb.collect::<String>()), "aliases expand"),
     ] {
         operator.refused("cluster diff f", text, 1, expected);
     }

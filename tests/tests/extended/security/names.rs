@@ -12,9 +12,9 @@ use super::LIMIT;
 
 const NAME: &str = "evil\x1b]0;title\x07\u{9b}2J\r";
 
-fn assert_harmless(text: &str, place: &str) {
-    assert!(text.contains("evil"), "{place} does not show the name: {text:?}");
-    assert!(!text.contains(|c: char| c.is_control() && !"\n\t".contains(c)), "{place}: {text:?}");
+fn assert_harmless(text: &str, source: &str) {
+    assert!(text.contains("evil"), "{source} does not show the name: {text:?}");
+    assert!(!text.contains(|c: char| c.is_control() && !"\n\t".contains(c)), "{source}: {text:?}");
 }
 
 #[test]

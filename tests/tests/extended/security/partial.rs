@@ -13,7 +13,7 @@ use sapwood_tests::process::{CmdOutput, Sapwood, wait};
 use sapwood_tests::raw_client::{RawClient, frame};
 use tempfile::TempDir;
 
-const SOON: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
 
 /// A broker with the topics `logs` and `secret`. The users `ada` and `bob` may do everything with
@@ -122,7 +122,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
     guesser.call(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
     assert_ne!(guesser.call(2, &login).error_code, 0);
 
-    let audit = wait::until("the failed login in the audit log", SOON, || {
+    let audit = wait::until("the failed login in the audit log", TIMEOUT, || {
         let lines = fs::read_to_string(harness.dir.path().join("audit.log")).ok()?;
         lines.contains(r#""name":"SASL_PLAINTEXT","allowed":false"#).then_some(lines)
     });
@@ -137,7 +137,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
         [3, 3]
     );
 
-    let log = wait::until("the failed login in the broker's log", SOON, || {
+    let log = wait::until("the failed login in the broker's log", TIMEOUT, || {
         Some(harness.broker.child().output()).filter(|log| log.contains("failed to authenticate"))
     });
     let log = log.expect("the login is logged");
@@ -172,7 +172,7 @@ fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
         .with_group_id(group())
         .with_topics(["logs", "secret"].map(topic).into());
     let mut operator = RawClient::connect(harness.broker.address());
-    let committed = wait::until("a commit", SOON, || {
+    let committed = wait::until("a commit", TIMEOUT, || {
         operator.call(3, &FindCoordinatorRequest::default().with_key(group().0));
         (operator.call(8, &commit).topics[0].partitions[0].error_code == 0).then_some(())
     });

@@ -13,26 +13,27 @@ use super::LIMIT;
 const HOSTS: [&str; 3] = ["127.0.0.22", "127.0.0.23", "127.0.0.24"];
 
 /// Copies the files of a host from the operator's directory to that host's own.
-fn deliver(folder: &Path, host: &str) {
+fn copy_to_host(config_dir: &Path, host: &str) {
     for name in ["ca.pem".to_owned(), format!("{host}.pem")] {
-        fs::copy(folder.join(&name), folder.with_file_name(host).join(&name)).expect("a copy");
+        fs::copy(config_dir.join(&name), config_dir.with_file_name(host).join(&name))
+            .expect("a copy");
     }
 }
 
-fn start(folder: &Path, host: &str, port: u16) -> Sapwood {
-    let mut properties = Properties::secured(folder, host, port);
-    let own = folder.with_file_name(host);
+fn start(config_dir: &Path, host: &str, port: u16) -> Sapwood {
+    let mut properties = Properties::secured(config_dir, host, port);
+    let own = config_dir.with_file_name(host);
     properties.set("ssl.keystore.location", &text(&own.join(format!("{host}.pem"))));
     properties.set("ssl.truststore.location", &text(&own.join("ca.pem")));
-    deliver(folder, host);
+    copy_to_host(config_dir, host);
     Sapwood::start_from(properties).expect("a broker")
 }
 
 /// Returns whether an administrator who trusts these certificates finds all brokers healthy.
-fn is_healthy(folder: &Path, trusted: &str) -> bool {
-    let file = folder.with_file_name("trusted.pem");
+fn is_healthy(config_dir: &Path, trusted: &str) -> bool {
+    let file = config_dir.with_file_name("trusted.pem");
     fs::write(&file, trusted).expect("a file");
-    let admin = text(&folder.join("admin.properties"));
+    let admin = text(&config_dir.join("admin.properties"));
     let trust = format!("ssl.truststore.location={}", text(&file));
     let words = ["--command-config", &admin, "-X", &trust, "--timeout", "5s", "cluster", "health"];
     CmdOutput::by_sapwood(&words).expect("sapwood runs").code == Some(0)
@@ -41,21 +42,21 @@ fn is_healthy(folder: &Path, trusted: &str) -> bool {
 #[test]
 fn certificates_and_their_authority_are_replaced_one_host_at_a_time() {
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
-    let secure = |flags: &str| sapwood(&format!("server secure {} {flags}", text(folder)));
-    let read = |name: &str| fs::read_to_string(folder.join(name)).expect(name);
+    let secure = |flags: &str| sapwood(&format!("server secure {} {flags}", text(config_dir)));
+    let read = |name: &str| fs::read_to_string(config_dir.join(name)).expect(name);
     let await_health = |trusted: &str| {
-        let is_healthy = || is_healthy(folder, trusted).then_some(());
+        let is_healthy = || is_healthy(config_dir, trusted).then_some(());
         wait::until_slowly("a healthy cluster", LIMIT, is_healthy).expect("in time");
     };
     secure(&format!("--port {port} --host {}", HOSTS.join(" --host ")));
     let mut brokers = std::thread::scope(|scope| {
         HOSTS
-            .map(|host| scope.spawn(move || start(folder, host, port)))
+            .map(|host| scope.spawn(move || start(config_dir, host, port)))
             .map(|thread| thread.join().expect("the broker serves"))
     });
-    sapwood(&format!("--command-config {}/admin.properties topic create logs", text(folder)));
+    sapwood(&format!("--command-config {}/admin.properties topic create logs", text(config_dir)));
     let first = read("ca.pem");
 
     for step in
@@ -67,20 +68,20 @@ fn certificates_and_their_authority_are_replaced_one_host_at_a_time() {
         assert!(trusted != read("ca.pem") || certificate != read("127.0.0.22.pem"), "{step}");
         // A restart makes the only host with the new files connect to the others anew. The client
         // has the old files too.
-        deliver(folder, HOSTS[0]);
+        copy_to_host(config_dir, HOSTS[0]);
         brokers[0].stop().expect("it stops");
         brokers[0].restart().expect(step);
         await_health(&trusted);
         // The others never restart. A client that trusts only their certificates shows that they
         // have loaded them.
         for host in HOSTS {
-            deliver(folder, host);
+            copy_to_host(config_dir, host);
         }
         await_health(&HOSTS.map(|host| read(&format!("{host}.pem"))).concat());
     }
     await_health(&read("monitoring/ca.pem"));
     assert!(!read("ca.pem").contains(first.trim()), "the old authority is still trusted");
-    assert!(!is_healthy(folder, &first));
+    assert!(!is_healthy(config_dir, &first));
 }
 
 #[test]
@@ -96,9 +97,9 @@ fn steps_keep_modes_and_other_authorities_and_are_refused_out_of_order() {
         let output = secure(flags);
         assert!(output.code != Some(0) && output.err.contains(why), "{output:?}");
     };
-    let does = |flags: &str| assert_eq!(secure(flags).code, Some(0), "{flags}");
+    let run_ok = |flags: &str| assert_eq!(secure(flags).code, Some(0), "{flags}");
     refuses("--renew", "has no files of brokers");
-    does("--host one --host two");
+    run_ok("--host one --host two");
     let others = Authority::new("clients").expect("an authority");
     let others = fs::read_to_string(others.certificate()).expect("a certificate");
     fs::write(path("ca.pem"), read("ca.pem") + &others).expect("a file");
@@ -106,17 +107,17 @@ fn steps_keep_modes_and_other_authorities_and_are_refused_out_of_order() {
 
     let before = ["one.pem", "two.pem"].map(read);
     refuses("--renew --host three", "choose among one, two");
-    does("--renew --host one");
+    run_ok("--renew --host one");
     assert!(read("one.pem") != before[0] && read("two.pem") == before[1]);
 
     fs::remove_file(path("ca.key")).expect("the key is lost");
     refuses("--replace-authority switch", "no new authority");
-    does("--replace-authority add");
-    does("--replace-authority add");
+    run_ok("--replace-authority add");
+    run_ok("--replace-authority add");
     assert_eq!(read("ca.pem").matches("BEGIN").count(), 3);
     refuses("--replace-authority retire", "run --replace-authority switch first");
-    does("--replace-authority switch");
-    does("--replace-authority retire");
+    run_ok("--replace-authority switch");
+    run_ok("--replace-authority retire");
     assert_eq!(read("ca.pem").matches("BEGIN").count(), 2);
     assert!(read("ca.pem").contains(others.trim()));
     let mode = |name| fs::metadata(path(name)).expect(name).mode() & 0o777;

@@ -10,17 +10,17 @@ use super::LIMIT;
 fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
     const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
     sapwood(&format!(
         "server secure {} --port {port} --host {}",
-        text(folder),
+        text(config_dir),
         HOSTS.join(" --host ")
     ));
     std::thread::scope(|scope| {
-        let starting = HOSTS.map(|host| scope.spawn(move || start(folder, host, port)));
+        let starting = HOSTS.map(|host| scope.spawn(move || start(config_dir, host, port)));
         let _brokers = starting.map(|thread| thread.join().expect("the broker serves"));
-        let admin = format!("--command-config {}/admin.properties", text(folder));
+        let admin = format!("--command-config {}/admin.properties", text(config_dir));
         sapwood(&format!("{admin} topic create logs"));
         let topics = sapwood(&format!("{admin} topic list -o csv"));
         assert!(topics.contains("logs,3,3"), "{topics}");
@@ -28,7 +28,7 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
         assert!(settings.contains("min.insync.replicas,2"), "{settings}");
 
         let doctor = || {
-            let admin = text(&folder.join("admin.properties"));
+            let admin = text(&config_dir.join("admin.properties"));
             CmdOutput::by_sapwood(&["--command-config", &admin, "doctor", "-o", "csv"])
                 .expect("output")
                 .out
@@ -52,7 +52,7 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
         });
         assert!(warned.is_ok(), "{}", doctor());
 
-        let _fourth = add_broker(folder, "127.0.0.5", port);
+        let _fourth = add_broker(config_dir, "127.0.0.5", port);
         sapwood(&format!("{admin} topic create wide -r 4"));
     });
 }
@@ -62,19 +62,19 @@ fn the_brokers_change_their_own_password_and_doctor_names_a_step_that_was_skippe
     const HOSTS: [&str; 3] = ["127.0.0.12", "127.0.0.13", "127.0.0.14"];
     const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
     let dir = tempfile::tempdir().expect("a directory");
-    let folder = &dir.path().join("safe");
+    let config_dir = &dir.path().join("safe");
     let port = free_port();
     sapwood(&format!(
         "server secure {} --port {port} --host {}",
-        text(folder),
+        text(config_dir),
         HOSTS.join(" --host ")
     ));
     let mut brokers = std::thread::scope(|scope| {
         HOSTS
-            .map(|host| scope.spawn(move || start(folder, host, port)))
+            .map(|host| scope.spawn(move || start(config_dir, host, port)))
             .map(|thread| thread.join().expect("the broker serves"))
     });
-    let admin = format!("--command-config {}/admin.properties", text(folder));
+    let admin = format!("--command-config {}/admin.properties", text(config_dir));
     sapwood(&format!("{admin} topic create logs"));
     let old = brokers[0].properties().get(JAAS).split('"').nth(3).expect("a password").to_owned();
     let step = |broker: &mut Sapwood, changes: &[(&str, &str)]| {

@@ -41,8 +41,8 @@ async fn retention_deletes_whole_remote_segments_by_size_and_by_time() {
     let start = remote_segments[8].first.get();
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     let lowering = format!("topic alter logs -c retention.ms={age}");
-    let question = run_sapwood(&tiered.log.leader.to_string(), &lowering).expect_err("it asks");
-    assert!(format!("{question:?}").contains("this change deletes up to "), "{question:?}");
+    let prompt = run_sapwood(&tiered.log.leader.to_string(), &lowering).expect_err("it asks");
+    assert!(format!("{prompt:?}").contains("this change deletes up to "), "{prompt:?}");
     let age = wait::wall_ms() - tiered.log.time_of(start + 1);
     tiered.log.run(&format!("topic alter logs -c retention.ms={age} -y"));
     tiered.log.await_offset(EARLIEST, start);
@@ -58,8 +58,8 @@ fn each_way_to_lower_the_retention_of_a_topic_names_the_history_that_it_deletes(
         Tiered::start_with(&folder, |properties| _ = properties.set("log.retention.hours", "1"));
     tiered.log.create_with_history("-p 1 -c retention.ms=90d -c local.retention.ms=80d");
     let assert_asks = |command: &str, bytes: &str| {
-        let question = run_sapwood(&tiered.log.leader.to_string(), command).expect_err(command);
-        assert!(format!("{question:?}").contains(&format!("(about {bytes})")), "{question:?}");
+        let prompt = run_sapwood(&tiered.log.leader.to_string(), command).expect_err(command);
+        assert!(format!("{prompt:?}").contains(&format!("(about {bytes})")), "{prompt:?}");
     };
     assert_asks("topic alter logs -c retention.ms=1h", "4.0 MiB");
     assert_asks("topic alter logs --unset retention.ms", "4.0 MiB");

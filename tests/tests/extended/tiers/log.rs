@@ -69,17 +69,17 @@ impl Log {
         finding["try"].as_str().expect("it has advice").to_owned()
     }
 
-    /// Waits until `doctor` has checked the store, and has no complaint with this name.
+    /// Waits until `doctor` has checked the store, and reports no problem with this name.
     #[track_caller]
     pub(super) fn await_no_advice(&self, check: &str) {
         let is_gone = || {
             let findings = self.doctor();
             let is_checked =
                 findings.iter().any(|finding| finding["check"] == "object store of broker 1");
-            let complains = findings
+            let has_finding = findings
                 .iter()
                 .any(|finding| finding["check"] == check && finding["status"] != "ok");
-            (is_checked && !complains).then_some(())
+            (is_checked && !has_finding).then_some(())
         };
         let gone = wait::until_slowly(check, LIMIT, is_gone);
         assert!(gone.is_ok(), "{:#?}", self.doctor());

@@ -19,8 +19,8 @@ use super::{END, HISTORY, LIMIT, Tiered};
 async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_crash() {
     let folder = TempStore::create();
     let mut tiered = Tiered::start(&folder);
-    let incremental_segment = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
-    tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {incremental_segment}"));
+    let local_limits = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";
+    tiered.log.create(&format!("-p 1 -c remote.storage.enable=true {local_limits}"));
     // The crash finds some remote segments committed, and probably others that are only uploaded.
     tiered.log.write(0..HISTORY);
     let has_history = || (tiered.log.offset(EARLIEST_LOCAL) > 0).then_some(());

@@ -78,7 +78,8 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
             .set("remote.backup.keep.ms", "3600000")
             .set("remote.gc.interval.ms", CENTURY_MS);
     });
-    // Returns the last round, once its backup has been written and older ones have expired.
+    // Returns the last backup generation, once its backup has been written and older ones have
+    // expired.
     let settle = || {
         for _ in 0..3 {
             tiered.await_backup();

@@ -47,7 +47,7 @@ async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Ba
     let mut transfers = 0;
     // A commit is acknowledged before all its markers are written. The markers must exist by the
     // time the next transaction commits.
-    let mut promised = None;
+    let mut last_committed = None;
     while bank.is_open() {
         let options = ProducerOptions {
             transactional_id: Some(format!("teller-{number}")),
@@ -60,12 +60,12 @@ async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Ba
             transfers += 1;
             let name = format!("{number}.{transfers}");
             match transfer(&producer, &ledger, &name, &mut rng, &bank).await {
-                Ok(()) => bank.settle(promised.replace(name)),
+                Ok(()) => bank.settle(last_committed.replace(name)),
                 Err(_) => is_usable = abort(&producer).await,
             }
         }
     }
-    bank.settle(promised);
+    bank.settle(last_committed);
 }
 
 async fn transfer(

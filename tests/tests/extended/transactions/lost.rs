@@ -29,9 +29,9 @@ fn producer(
     all.find(|one| one.coordinator_at() == at(coordinator)).expect("each broker coordinates an id")
 }
 
-fn write(producer: &mut RawProducer, teller: IdAndEpoch) {
-    let is_taken = || (producer.write(teller, 0) == ErrorCode::None).then_some(());
-    wait::until("the record to be accepted", LIMIT, is_taken).expect("in time");
+fn write(producer: &mut RawProducer, identity: IdAndEpoch) {
+    let is_accepted = || (producer.write(identity, 0) == ErrorCode::None).then_some(());
+    wait::until("the record to be accepted", LIMIT, is_accepted).expect("in time");
 }
 
 fn await_commit(producer: &mut RawProducer) {
@@ -73,18 +73,18 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
         run_sapwood(&cluster.bootstrap(), &format!("topic create {words}")).expect("the topic");
     }
     let mut stuck = producer(&cluster, 2, 1, "one");
-    let teller = stuck.init(60_000);
-    let is_added = || (stuck.add_partition_of(teller, "lost") == ErrorCode::None).then_some(());
+    let identity = stuck.init(60_000);
+    let is_added = || (stuck.add_partition_of(identity, "lost") == ErrorCode::None).then_some(());
     wait::until("the topic to be known", LIMIT, is_added).expect("in time");
     let mut free = producer(&cluster, 1, 2, "two");
     let other = free.init(60_000);
     write(&mut free, other);
     cluster.brokers[2].kill();
-    let teller = stuck.end(teller, true).expect("the outcome is decided");
+    let identity = stuck.end(identity, true).expect("the outcome is decided");
 
     std::thread::scope(|scope| {
         // Broker 1 asks broker 2 to add the partition.
-        let waiting = scope.spawn(|| stuck.write(teller, 0));
+        let waiting = scope.spawn(|| stuck.write(identity, 0));
         wait::pause(Duration::from_millis(500));
         // Broker 1 sends a marker to broker 2.
         free.end(other, true).expect("the outcome is decided");
@@ -95,7 +95,7 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     });
 
     let began = wait::now();
-    let answers = stuck.add_partition_at_once(4, teller, "one");
+    let answers = stuck.add_partition_at_once(4, identity, "one");
     assert_eq!(answers, [ErrorCode::ConcurrentTransactions; 4]);
     assert!(began.elapsed() < 3 * TIMEOUT, "they must wait in parallel: {:?}", began.elapsed());
 }
@@ -127,24 +127,24 @@ fn a_write_does_not_wait_for_the_transaction_of_another_tenant() {
         .filter(|(_, one)| one.coordinator_at() == coordinator);
     let (_, mut stuck) = producers.next().expect("broker 2 coordinates an id");
     let (id, mut free) = producers.next().expect("broker 2 coordinates another id");
-    let teller = stuck.init(60_000);
-    let hers = free.init(60_000);
-    let is_added = || (stuck.add_partition_of(teller, "lost") == ErrorCode::None).then_some(());
+    let identity = stuck.init(60_000);
+    let ada_identity = free.init(60_000);
+    let is_added = || (stuck.add_partition_of(identity, "lost") == ErrorCode::None).then_some(());
     wait::until("the topic to be known", LIMIT, is_added).expect("in time");
     let address = logins.get().expect("a listener").parse().expect("an address");
     let mut ada = RawClient::log_in(address, "ada", "hers");
     cluster.brokers[2].kill();
-    let teller = stuck.end(teller, true).expect("the outcome is decided");
+    let identity = stuck.end(identity, true).expect("the outcome is decided");
 
     std::thread::scope(|scope| {
         // Broker 1 asks broker 2 to add the partition, first for the anonymous tenant and then for
         // the user.
-        let waiting = scope.spawn(|| stuck.write(teller, 0));
+        let waiting = scope.spawn(|| stuck.write(identity, 0));
         wait::pause(Duration::from_millis(500));
-        let record = raw_producer::record(id, "one", hers, 0);
-        let is_taken =
+        let record = raw_producer::record(id, "one", ada_identity, 0);
+        let is_accepted =
             || (raw_producer::write(&mut ada, 12, &record) == ErrorCode::None).then_some(());
-        wait::until("the record to be accepted", LIMIT, is_taken).expect("in time");
+        wait::until("the record to be accepted", LIMIT, is_accepted).expect("in time");
         assert!(!waiting.is_finished(), "the other request must still be waiting");
     });
 }

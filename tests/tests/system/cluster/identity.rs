@@ -105,32 +105,25 @@ fn separate_clusters(home: &Path) -> Vec<Sapwood> {
 }
 
 /// The setting that names the controllers of these brokers, as key and value.
-fn naming(brokers: &[Sapwood], with_numbers: bool) -> (&'static str, String) {
+fn quorum_setting(brokers: &[Sapwood], with_ids: bool) -> (&'static str, String) {
     let at = |broker: &Sapwood| {
         let properties = broker.properties();
         let address = properties.get("controller.quorum.bootstrap.servers").to_owned();
         let id = properties.get("node.id");
-        if with_numbers { format!("{id}@{address}") } else { address }
+        if with_ids { format!("{id}@{address}") } else { address }
     };
     let all = brokers.iter().map(at).collect::<Vec<_>>().join(",");
-    (
-        if with_numbers {
-            "controller.quorum.voters"
-        } else {
-            "controller.quorum.bootstrap.servers"
-        },
-        all,
-    )
+    (if with_ids { "controller.quorum.voters" } else { "controller.quorum.bootstrap.servers" }, all)
 }
 
 /// Previously, the brokers remained three separate clusters, and clients wrote to whichever they
 /// reached first.
 #[test]
 fn brokers_of_separate_clusters_refuse_to_form_one() {
-    for with_numbers in [true, false] {
+    for with_ids in [true, false] {
         let home = tempfile::tempdir().expect("a directory");
         let mut brokers = separate_clusters(home.path());
-        let (key, all) = naming(&brokers, with_numbers);
+        let (key, all) = quorum_setting(&brokers, with_ids);
         std::thread::scope(|scope| {
             // A third broker might start after these two have exited. It would then serve alone, as
             // in the next test.
@@ -154,7 +147,7 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
 fn a_single_broker_can_be_joined_only_by_empty_ones() {
     let home = tempfile::tempdir().expect("a directory");
     let mut brokers = separate_clusters(home.path());
-    let (key, all) = naming(&brokers, true);
+    let (key, all) = quorum_setting(&brokers, true);
     for broker in &mut brokers {
         broker.configure(|properties| {
             properties.set("controller.quorum.bootstrap.servers", "").set(key, &all);

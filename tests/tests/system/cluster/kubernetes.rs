@@ -252,10 +252,14 @@ fn helm_explains_mistakes_and_a_new_installation_keeps_the_credentials() {
 }
 
 impl Release {
-    /// Stores a new certificate, which also names `mark`, as cert-manager would.
-    fn issue_certificate(&self, mark: &str) {
-        let hosts =
-            ["*.sapwood-brokers.default.svc.cluster.local", "sapwood", "*.outside.test", mark];
+    /// Stores a new certificate, which also names `extra_host`, as cert-manager would.
+    fn issue_certificate(&self, extra_host: &str) {
+        let hosts = [
+            "*.sapwood-brokers.default.svc.cluster.local",
+            "sapwood",
+            "*.outside.test",
+            extra_host,
+        ];
         let both = self.authority.sign("brokers", &hosts).expect("a certificate");
         let both = both.display();
         let authority = self.authority.certificate();

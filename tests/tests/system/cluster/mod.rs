@@ -16,31 +16,31 @@ use std::time::Duration;
 #[test]
 fn a_broker_can_be_drained_forgotten_and_added_again() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let does = |cluster: &Cluster, words: &str| {
+    let run_ok = |cluster: &Cluster, words: &str| {
         let output = run_cli(cluster, &words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
         output.out
     };
-    does(&cluster, "topic create kept -p 6 -r 2");
-    does(&cluster, "bench produce -t kept --no-create --verify -n 3000");
+    run_ok(&cluster, "topic create kept -p 6 -r 2");
+    run_ok(&cluster, "bench produce -t kept --no-create --verify -n 3000");
     let stuck = run_cli(&cluster, &["cluster", "forget", "3", "--yes"]);
     assert!(stuck.err.contains("it is running"), "{stuck:?}");
     // The second command has nothing left to plan, but must still wait for the reassignments that
     // the first one started.
-    does(&cluster, "cluster drain 3 --yes");
-    does(&cluster, "cluster drain 3 --yes --wait");
+    run_ok(&cluster, "cluster drain 3 --yes");
+    run_ok(&cluster, "cluster drain 3 --yes --wait");
     cluster.brokers[2].stop().expect("a clean shutdown");
-    does(&cluster, "cluster forget 3 --yes");
+    run_ok(&cluster, "cluster forget 3 --yes");
     assert_eq!(quorum(&cluster), (2, 0));
-    does(&cluster, "bench consume -t kept --verify");
+    run_ok(&cluster, "bench consume -t kept --verify");
     cluster.brokers[2].restart().expect("the broker joins again");
     let votes = || (quorum(&cluster) == (3, 0)).then_some(());
     wait::until("the controller to vote", Duration::from_secs(30), votes).expect("in time");
-    let plan = does(&cluster, "cluster balance --yes --wait");
+    let plan = run_ok(&cluster, "cluster balance --yes --wait");
     assert!(plan.contains("kept-"), "{plan}");
-    let nothing = does(&cluster, "cluster balance --yes");
+    let nothing = run_ok(&cluster, "cluster balance --yes");
     assert!(nothing.contains("nothing to move"), "{nothing}");
-    does(&cluster, "bench consume -t kept --verify");
+    run_ok(&cluster, "bench consume -t kept --verify");
 }
 
 /// Regression test: the new broker got its share of replicas in alphabetical order, which left it
@@ -48,18 +48,18 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
 #[tokio::test]
 async fn a_fourth_broker_gets_its_share_of_the_bytes() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let does = |cluster: &Cluster, words: &str| {
+    let run_ok = |cluster: &Cluster, words: &str| {
         let output = run_cli(cluster, &words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
         output.out
     };
-    does(&cluster, "topic create empty -p 24 -r 3");
-    does(&cluster, "topic create full -p 12 -r 3");
-    does(&cluster, "bench produce -t full --no-create --verify -n 30000 -s 1000");
+    run_ok(&cluster, "topic create empty -p 24 -r 3");
+    run_ok(&cluster, "topic create full -p 12 -r 3");
+    run_ok(&cluster, "bench produce -t full --no-create --verify -n 30000 -s 1000");
     cluster.join("broker").expect("a fourth broker");
-    let plan = does(&cluster, "cluster balance --yes --wait");
+    let plan = run_ok(&cluster, "cluster balance --yes --wait");
     let admin = sapwood_tests::test_client::TestClient::to(cluster.brokers[0].address()).admin();
-    let is_level = async || {
+    let is_balanced = async || {
         let brokers = admin.log_dirs().await.expect("the log dirs").into_iter();
         let dirs = brokers.flat_map(|(_, dirs)| dirs.expect("it responds")).flatten();
         let sizes: Vec<i64> =
@@ -67,9 +67,9 @@ async fn a_fourth_broker_gets_its_share_of_the_bytes() {
         let average = sizes.iter().sum::<i64>() / 4;
         sizes.len() == 4 && sizes.iter().all(|size| (size - average).abs() <= average / 10)
     };
-    wait::until_async("equal bytes", Duration::from_secs(30), is_level).await.expect(&plan);
-    assert!(does(&cluster, "cluster balance --yes").contains("nothing to move"));
-    does(&cluster, "bench consume -t full --verify");
+    wait::until_async("equal bytes", Duration::from_secs(30), is_balanced).await.expect(&plan);
+    assert!(run_ok(&cluster, "cluster balance --yes").contains("nothing to move"));
+    run_ok(&cluster, "bench consume -t full --verify");
 }
 
 #[test]
@@ -86,16 +86,16 @@ fn a_listed_leader_throttles_its_followers() {
 
 fn assert_throttled(side: &str, replicas: &str) {
     let cluster = Cluster::start(2).expect("two brokers");
-    let does = |words: &str| {
+    let run_ok = |words: &str| {
         let output = run_cli(&cluster, &words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
     };
-    let held_back = format!("-c {side}.replication.throttled.replicas={replicas}");
-    does(&format!("topic create slow --replica-assignment 1 {held_back}"));
-    does("bench produce -t slow --no-create --verify -s 1000 -n 12000");
-    does(&format!("cluster config set {side}.replication.throttled.rate=2000000"));
+    let throttled_replicas = format!("-c {side}.replication.throttled.replicas={replicas}");
+    run_ok(&format!("topic create slow --replica-assignment 1 {throttled_replicas}"));
+    run_ok("bench produce -t slow --no-create --verify -s 1000 -n 12000");
+    run_ok(&format!("cluster config set {side}.replication.throttled.rate=2000000"));
     let began = wait::now();
-    does("cluster drain 1 --yes --wait");
+    run_ok("cluster drain 1 --yes --wait");
     // The move copies 12 MB at 2 MB per second, but the first 2 MB may be copied without delay.
     assert!(began.elapsed() >= Duration::from_secs(4), "{:?}", began.elapsed());
 }

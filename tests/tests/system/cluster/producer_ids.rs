@@ -13,34 +13,34 @@ const BLOCK: usize = 1_000;
 const BLOCKS: usize = 35;
 
 /// Requests this many blocks of producer ids, and returns the ids.
-fn take(broker: &Sapwood, blocks: usize) -> Vec<i64> {
+fn allocate_ids(broker: &Sapwood, blocks: usize) -> Vec<i64> {
     let mut client = RawClient::connect(broker.address());
-    let anybody = InitProducerIdRequest::default().with_transactional_id(None);
+    let request = InitProducerIdRequest::default().with_transactional_id(None);
     let mut block = || {
         wait::pause(Duration::from_millis(100));
-        client.call_at_once(BLOCK, 4, &anybody)
+        client.call_at_once(BLOCK, 4, &request)
     };
     let answers = (0..blocks).flat_map(|_| block());
     answers.filter(|answer| answer.error_code == 0).map(|answer| answer.producer_id.0).collect()
 }
 
-/// Calls [`take`] for all brokers in parallel, while `meanwhile` runs.
-fn take_of_all(cluster: &Cluster, blocks: usize, meanwhile: impl FnOnce()) -> Vec<i64> {
+/// Calls [`allocate_ids`] for all brokers in parallel, while `meanwhile` runs.
+fn allocate_ids_on_all(cluster: &Cluster, blocks: usize, meanwhile: impl FnOnce()) -> Vec<i64> {
     std::thread::scope(|scope| {
-        let taking: Vec<_> = cluster
+        let threads: Vec<_> = cluster
             .brokers
             .iter()
-            .map(|broker| scope.spawn(move || take(broker, blocks)))
+            .map(|broker| scope.spawn(move || allocate_ids(broker, blocks)))
             .collect();
         meanwhile();
-        taking.into_iter().flat_map(|ids| ids.join().expect("the ids are allocated")).collect()
+        threads.into_iter().flat_map(|ids| ids.join().expect("the ids are allocated")).collect()
     })
 }
 
 #[test]
 fn producer_ids_stay_unique_when_the_active_controller_changes() {
     let mut cluster = Cluster::with_controllers(3).expect("six nodes");
-    let mut ids = take_of_all(&cluster, BLOCKS, || {
+    let mut ids = allocate_ids_on_all(&cluster, BLOCKS, || {
         // One of them is the active controller, so another must take over.
         for controller in &cluster.controllers {
             signal::freeze(controller.pid());
@@ -53,7 +53,7 @@ fn producer_ids_stay_unique_when_the_active_controller_changes() {
         broker.kill();
         broker.restart().expect("the broker restarts");
     }
-    ids.extend(take_of_all(&cluster, 2, || ()));
+    ids.extend(allocate_ids_on_all(&cluster, 2, || ()));
     let distinct: BTreeSet<i64> = ids.iter().copied().collect();
     assert_eq!(distinct.len(), ids.len(), "some ids were allocated twice");
     assert!(ids.len() >= 100_000, "only {} ids were allocated", ids.len());

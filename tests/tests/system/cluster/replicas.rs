@@ -54,7 +54,7 @@ async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     let [first, second] = add_log_dir(&mut cluster.brokers[1]);
     let topic = create(&client, PARTITIONS as usize, &[2, 3], 2).await;
     write(&client, &topic, PARTITIONS, 0..400).await;
-    leave_broker_2_alone(&mut cluster, &client, &topic).await;
+    shrink_isr_to_broker_2(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     // As docs/operating/disks.md describes for a disk that is permanently lost.
     assert!(holds_partitions(&first) && holds_partitions(&second));
@@ -94,7 +94,7 @@ async fn the_disk_with_the_metadata_log_can_be_replaced_too() {
 }
 
 /// Kills broker 3, which stays eligible, and returns when broker 2 is the only in-sync replica.
-async fn leave_broker_2_alone(cluster: &mut Cluster, client: &TestClient, topic: &TopicName) {
+async fn shrink_isr_to_broker_2(cluster: &mut Cluster, client: &TestClient, topic: &TopicName) {
     cluster.brokers[2].kill();
     until(client, topic, |leader, isr| leader == Some(NodeId(2)) && isr == nodes(&[2])).await;
 }
@@ -114,7 +114,7 @@ async fn a_replica_whose_new_directory_was_deleted_does_not_become_leader() {
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = create(&client, 1, &[2, 3], 2).await;
     write(&client, &topic, 1, 0..100).await;
-    leave_broker_2_alone(&mut cluster, &client, &topic).await;
+    shrink_isr_to_broker_2(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     let subdir = cluster.brokers[1].properties().log_dir().join("logs-0");
     fs::remove_dir_all(subdir).expect("remove the partition's directory");
@@ -180,7 +180,7 @@ async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     signal::thaw(cluster.brokers[1].pid());
     assert!(holds_partitions(&snapshot));
     write(&client, &topic, PARTITIONS, 100..200).await;
-    leave_broker_2_alone(&mut cluster, &client, &topic).await;
+    shrink_isr_to_broker_2(&mut cluster, &client, &topic).await;
     cluster.brokers[1].stop().expect("the broker stops");
     fs::remove_dir_all(&second).expect("remove the disk's data");
     copy(&snapshot, &second);
@@ -196,7 +196,7 @@ async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     let client = TestClient::to(cluster.brokers[0].address());
     let topic = create(&client, 1, &[2, 3], 2).await;
     write(&client, &topic, 1, 0..100).await;
-    leave_broker_2_alone(&mut cluster, &client, &topic).await;
+    shrink_isr_to_broker_2(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     until(&client, &topic, |leader, _| leader.is_none()).await;
     // Previously, the partition looked empty.

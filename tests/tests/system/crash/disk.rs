@@ -38,8 +38,8 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
     let disk = LoopFs::mount(192).expect("a disk");
     let data = disk.path().join("data");
     let broker = Sapwood::start_with(|properties| {
-        let well = properties.dir().join("well").display().to_string();
-        properties.set("log.dirs", &format!("{well},{}", data.display()));
+        let healthy = properties.dir().join("well").display().to_string();
+        properties.set("log.dirs", &format!("{healthy},{}", data.display()));
     })
     .expect("a broker with two disks");
     let client = TestClient::to(broker.address());
@@ -73,8 +73,8 @@ static FAILING: OnceLock<PathBuf> = OnceLock::new();
 
 fn on_two_disks(id: usize, properties: &mut Properties) {
     if let Some(failing) = FAILING.get().filter(|_| id == 1) {
-        let well = properties.dir().join("well").display().to_string();
-        properties.set("log.dirs", &format!("{well},{}", failing.display()));
+        let healthy = properties.dir().join("well").display().to_string();
+        properties.set("log.dirs", &format!("{healthy},{}", failing.display()));
     }
 }
 
@@ -91,8 +91,12 @@ async fn partitions_on_a_failed_disk_are_led_by_another_broker() {
     let one_each =
         || (0..4).map(|index| Record::new(topic.clone(), "x").partition(PartitionIndex(index)));
     client.write(one_each()).await.expect("both disks work");
-    let there = (0..4).filter(|index| data.join(format!("spread-{index}")).exists()).count();
-    assert!((1..4).contains(&there), "{there} partitions are on the disk that fails");
+    let on_failing_disk =
+        (0..4).filter(|index| data.join(format!("spread-{index}")).exists()).count();
+    assert!(
+        (1..4).contains(&on_failing_disk),
+        "{on_failing_disk} partitions are on the disk that fails"
+    );
     disk.cut_power().expect("the disk fails");
     client.write(one_each()).await.expect("other brokers take over");
 }

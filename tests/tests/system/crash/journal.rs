@@ -43,8 +43,8 @@ async fn survives_power_cuts(file_system: &str, cuts: usize) {
         };
         // More records are in flight when the power fails.
         let writes = futures::stream::iter(&mut numbers).map(write).buffer_unordered(100);
-        for (place, number) in writes.take(100 + cut * 2741 % 6000).collect::<Vec<_>>().await {
-            assert_eq!(acknowledged.insert(place, number), None, "{place:?} was lost");
+        for (position, number) in writes.take(100 + cut * 2741 % 6000).collect::<Vec<_>>().await {
+            assert_eq!(acknowledged.insert(position, number), None, "{position:?} was lost");
         }
         disk.cut_power().expect("the file system shuts down");
         broker.kill();

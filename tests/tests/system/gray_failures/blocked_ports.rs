@@ -19,7 +19,7 @@ fn an_unreachable_controller_loses_its_partitions_and_fences_no_broker() {
 
     lab.network.block_ports(faulty).expect("the ports are blocked");
     probe.await_writes("there", 3);
-    // Give the node time to take a role back.
+    // Give the node time to regain a role.
     wait::pause(SESSION * 2);
     probe.await_writes("there", 3);
     probe.await_writes("elsewhere", 1);

@@ -23,8 +23,8 @@ fn ship(probe: &Probe, mut number: i32) -> i32 {
         let must_fit = number < 80;
         let limit = if must_fit { FAILOVER_MAX } else { Duration::from_secs(2) };
         let record = requests::produce(TOPIC, number % 3, &number.to_string(), RECORD_BYTES);
-        if let Err(late) = wait::until_slowly("a write", limit, || probe.write(&record)) {
-            assert!(!must_fit, "record {number}: {late}");
+        if let Err(timeout) = wait::until_slowly("a write", limit, || probe.write(&record)) {
+            assert!(!must_fit, "record {number}: {timeout}");
             return number;
         }
         number += 1;

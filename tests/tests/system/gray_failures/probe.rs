@@ -142,6 +142,6 @@ impl Probe {
     pub(super) fn await_health(&self) {
         let health = || self.try_run("cluster health");
         wait::until_slowly("a healthy cluster", HEALED_MAX, || health().0.then_some(()))
-            .unwrap_or_else(|late| panic!("{late}: {}", health().1));
+            .unwrap_or_else(|timeout| panic!("{timeout}: {}", health().1));
     }
 }

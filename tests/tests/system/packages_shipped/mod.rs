@@ -163,8 +163,8 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     // changed its user. So kill the broker directly, as if the machine had gone down.
     let unshare = broker.pid();
     let children = fs::read_to_string(format!("/proc/{unshare}/task/{unshare}/children"));
-    let within = children.expect("its children").trim().parse().expect("a single child");
-    signal::kill(within);
+    let broker_pid = children.expect("its children").trim().parse().expect("a single child");
+    signal::kill(broker_pid);
     assert!(!broker.wait(LIMIT).expect("unshare exits with its child").success());
 }
 

@@ -66,7 +66,7 @@ async fn switch((link, [source, _]): &Pair) {
     set(&link.source, WORKERS, (LIMIT_KEY, "9")).await;
     set(&link.source, "unborn", EARLIEST).await;
     write(&link.source, &link.topic, 4).await;
-    let worker = Worker::gets(&link.source, &link.topic, &[0, 1, 2, 3]).await;
+    let worker = Worker::acquire(&link.source, &link.topic, &[0, 1, 2, 3]).await;
     let counter = Counter::join(*source, &link.topic);
     for group in [r#"in group "counter""#, r#"in group "workers""#] {
         link.assert_refuses(Switch, group).await;
@@ -87,7 +87,7 @@ async fn switch((link, [source, _]): &Pair) {
     let start = link.start_offset(&link.source, WORKERS).await.expect("a start offset");
     assert!(start <= 2 && link.start_offset(&link.here, WORKERS).await == Some(start), "{start}");
     write(&link.here, &link.topic, 1).await;
-    Worker::gets(&link.here, &link.topic, &Vec::from_iter(start..5))
+    Worker::acquire(&link.here, &link.topic, &Vec::from_iter(start..5))
         .await
         .leave(Release, &[])
         .await;
@@ -162,7 +162,7 @@ async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_nam
     link.source.admin().delete_groups(&["both"]).await.expect("a response");
     write(&link.here, &other, 1).await;
     link.here.admin().alter_share_offsets(WORKERS, &local).await.expect("a start offset");
-    let worker = Worker::gets(&link.here, &other, &[0]).await;
+    let worker = Worker::acquire(&link.here, &other, &[0]).await;
     link.assert_refuses(Switch, r#"members here: share group "workers""#).await;
     worker.leave(Release, &[]).await;
     write(&link.source, &link.topic, 1).await;

@@ -31,8 +31,8 @@ fn dry_run(node: &Properties) -> Value {
 #[track_caller]
 fn assert_finds(report: &Value, severity: &str, text: &str) {
     let problems = report["problems"].as_array().expect("a list");
-    let is_it = |one: &Value| one["severity"] == severity && one.to_string().contains(text);
-    assert!(problems.iter().any(is_it), "no {severity} with {text:?} in {report:#}");
+    let is_match = |one: &Value| one["severity"] == severity && one.to_string().contains(text);
+    assert!(problems.iter().any(is_match), "no {severity} with {text:?} in {report:#}");
 }
 
 /// Returns a message of format 1 without a key or a value.
@@ -219,7 +219,7 @@ fn java_with(dir: &Path, file: &Path) -> Child {
     java
 }
 
-/// A controller that knew no other one would found a cluster of its own, with a copy of the log
+/// A controller that knew no other one would bootstrap a cluster of its own, with a copy of the log
 /// that may be outdated.
 #[test]
 fn a_controller_must_be_configured_with_all_voters() {
@@ -232,7 +232,7 @@ fn a_controller_must_be_configured_with_all_voters() {
     assert_finds(&dry_run(&node), "refused", "has 5 voters, but the configuration has 1");
 }
 
-/// Sapwood would take Kafka's `.log.swap` for a swap whose old segments are gone, and keep these
+/// Sapwood would mistake Kafka's `.log.swap` for a swap whose old segments are gone, and keep these
 /// segments and their indexes.
 #[test]
 fn an_interrupted_compaction_is_refused() {

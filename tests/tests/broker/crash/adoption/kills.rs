@@ -72,7 +72,7 @@ fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {
         let launch = |node: &Properties| Sapwood::launch(node, killed_at("fsync,fdatasync", nth));
         let mut children: Vec<Child> =
             nodes.iter().map(|node| launch(node).expect("strace is installed")).collect();
-        let is_founded = wait::until("a kill, or the founding", LIMIT, || {
+        let is_bootstrapped = wait::until("a kill, or the founding", LIMIT, || {
             for child in &mut children {
                 if let Some(status) = child.ended() {
                     assert_eq!(status.code(), None, "at sync {nth}: {}", child.output_tail());
@@ -81,7 +81,7 @@ fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {
             }
             nodes.iter().all(|node| is_serving(node.address())).then_some(true)
         });
-        if is_founded.expect("the nodes make progress") {
+        if is_bootstrapped.expect("the nodes make progress") {
             assert!(nth > 3, "the nodes were killed only {} times", nth - 1);
             break;
         }

@@ -70,21 +70,25 @@ async fn adopted_groups_continue_where_kafka_left_them() {
     adopt(&node, &[]);
     let mut broker = Sapwood::start_from(node.clone()).expect("a broker");
     let client = TestClient::to(broker.address());
-    let [jobs, letters] = ["jobs", "dlq.jobs"].map(|name| TopicName::new(name).expect("a name"));
+    let [jobs, dead_letters] =
+        ["jobs", "dlq.jobs"].map(|name| TopicName::new(name).expect("a name"));
 
-    let worker = Worker::gets(&client, &jobs, &[3, 7]).await;
+    let worker = Worker::acquire(&client, &jobs, &[3, 7]).await;
     assert!(worker.held.iter().all(|it| it.count == 2), "{:?}", worker.held);
     let counter = client.admin().describe_any_group(COUNTER).await.expect("the group");
     let GroupType::Streams(counter) = counter.group_type else { panic!("{counter:?}") };
-    let parts = counter.topology.and_then(|it| it.subtopologies).expect("a topology");
-    assert_eq!(parts[0].state_changelog_topics[0].name.as_str(), "counter-counts-changelog");
+    let subtopologies = counter.topology.and_then(|it| it.subtopologies).expect("a topology");
+    assert_eq!(
+        subtopologies[0].state_changelog_topics[0].name.as_str(),
+        "counter-counts-changelog"
+    );
     assert_eq!(Counter::offset(&client, &jobs).await, Some(8));
     let delay = setting(&client, COUNTER, "streams.initial.rebalance.delay.ms").await;
     assert_eq!(delay.as_deref(), Some("0"));
 
     worker.leave(Reject, &[7]).await;
     let has_both =
-        async || client.offset_bounds(&partition(&letters, 0)).await.is_ok_and(|it| it.1 == 2);
+        async || client.offset_bounds(&partition(&dead_letters, 0)).await.is_ok_and(|it| it.1 == 2);
     wait::until_async("Kafka's dead letter and ours", LIMIT, has_both).await.expect("in time");
     broker.stop().expect("a clean shutdown");
 }
@@ -94,7 +98,7 @@ async fn a_release_lists_what_ends_and_refuses_a_kafka_that_cannot_continue_the_
     let (mut broker, client, jobs) = with_jobs().await;
     // The topic does not exist, so the dead letter waits.
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "dlq.missing")).await;
-    Worker::gets(&client, &jobs, &[0, 1, 2, 3, 4, 5, 6, 7]).await.leave(Reject, &[2]).await;
+    Worker::acquire(&client, &jobs, &[0, 1, 2, 3, 4, 5, 6, 7]).await.leave(Reject, &[2]).await;
     Counter::join(broker.address(), &jobs).leave_at(1);
     set(&client, WORKERS, ("share.key.order", "true")).await;
     set(&client, WORKERS, ("share.delivery.delay.ms", "1000")).await;
@@ -129,27 +133,30 @@ async fn kafka_continues_both_types_of_groups_and_hands_them_back() {
     let node = broker.properties().clone();
     set(&client, WORKERS, ("share.delivery.count.limit", "10")).await;
     set(&client, WORKERS, ("share.record.ttl.ms", "86400000")).await;
-    let mut due = Vec::from_iter(0..8);
+    let mut expected_offsets = Vec::from_iter(0..8);
     let mut end = 8;
     // Each program releases the second record that it gets, and adds three.
-    let mut take_turn = async || {
+    let mut run_clients = async || {
         let client = TestClient::to(node.address());
-        Worker::gets(&client, &jobs, &due).await.leave(Release, &due[1..2]).await;
+        Worker::acquire(&client, &jobs, &expected_offsets)
+            .await
+            .leave(Release, &expected_offsets[1..2])
+            .await;
         assert_eq!(Counter::offset(&client, &jobs).await, (end > 8).then_some(end - 3));
         Counter::join(node.address(), &jobs).leave_at(end);
         write(&client, &jobs, 3).await;
-        (due, end) = (vec![due[1], end, end + 1, end + 2], end + 3);
+        (expected_offsets, end) = (vec![expected_offsets[1], end, end + 1, end + 2], end + 3);
     };
-    take_turn().await;
+    run_clients().await;
     for release in ["4.4.0", "4.3.1"] {
         broker.stop().expect("a clean shutdown");
         let kafka = KafkaRelease::install(release).expect("Kafka's jars");
         let mut running = return_to_kafka(&kafka, slice::from_ref(&node), release);
-        take_turn().await;
+        run_clients().await;
         running[0].stop(LIMIT).expect("Kafka stops");
         adopt(&node, &[]);
         broker.restart().expect("a restart");
-        take_turn().await;
+        run_clients().await;
     }
 }
 
@@ -159,7 +166,7 @@ async fn kafka_continues_both_types_of_groups_and_hands_them_back() {
 async fn kafka_3_loads_the_offsets_once_such_groups_are_deleted() {
     let release = "3.9.1";
     let (mut broker, client, jobs) = with_jobs().await;
-    Worker::gets(&client, &jobs, &[0, 1, 2, 3, 4, 5, 6, 7]).await.leave(Release, &[]).await;
+    Worker::acquire(&client, &jobs, &[0, 1, 2, 3, 4, 5, 6, 7]).await.leave(Release, &[]).await;
     Counter::join(broker.address(), &jobs).leave_at(1);
     client.admin().delete_groups(&[WORKERS, COUNTER]).await.expect("a response");
     let offsets = Committed::from([(partition(&jobs, 0), CommittedOffset::at(Offset(5)))]);

@@ -82,8 +82,8 @@ async fn an_old_cluster_that_returns_and_the_restored_one_collect_no_garbage_unt
     // The old cluster has taken backups since the one that was restored.
     run_sapwood(&new.bootstrap(), "cluster backups claim -y")
         .expect_err("they may have newer records");
-    let question = run_sapwood(&new.bootstrap(), "cluster backups discard").expect_err("it asks");
-    assert!(format!("{question:?}").contains("The newest is "), "{question:?}");
+    let prompt = run_sapwood(&new.bootstrap(), "cluster backups discard").expect_err("it asks");
+    assert!(format!("{prompt:?}").contains("The newest is "), "{prompt:?}");
     new.log.run("cluster backups discard -y");
     await_remote_segments(&folder, &remote_segments[8..]);
     new.log.assert_has(start..END).await;

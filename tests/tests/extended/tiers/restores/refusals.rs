@@ -122,7 +122,7 @@ fn a_node_that_was_restored_from_another_backup_cannot_join() {
         restore(node, &options(backup));
     }
     let third = new.nodes.remove(2);
-    // The controllers found a cluster only once all have answered.
+    // The controllers bootstrap a cluster only once all have answered.
     let launched = Sapwood::launch(&third, sapwood_command().expect("the binary"));
     let mut refused = launched.expect("it starts");
     let cluster = new.start().expect("two brokers");

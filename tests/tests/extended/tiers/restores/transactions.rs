@@ -30,12 +30,12 @@ fn an_open_transaction_is_aborted_and_its_producer_cannot_commit_the_second_half
     old.log.create("-p 1 -c retention.ms=-1");
     let mut shop = connect(&old, "shop");
     let mut bank = connect(&old, "bank");
-    let paid = shop.init(TIMEOUT_MS);
-    let half = bank.init(TIMEOUT_MS);
-    assert_eq!(settled(|| shop.write(paid, 0)), ErrorCode::None);
-    shop.end(paid, true).expect("it is committed");
+    let committed_producer = shop.init(TIMEOUT_MS);
+    let open_producer = bank.init(TIMEOUT_MS);
+    assert_eq!(settled(|| shop.write(committed_producer, 0)), ErrorCode::None);
+    shop.end(committed_producer, true).expect("it is committed");
     await_ends(&mut shop, (2, 2));
-    assert_eq!(settled(|| bank.write(half, 0)), ErrorCode::None);
+    assert_eq!(settled(|| bank.write(open_producer, 0)), ErrorCode::None);
     await_ends(&mut bank, (3, 2));
     old.lose();
 
@@ -46,13 +46,13 @@ fn an_open_transaction_is_aborted_and_its_producer_cannot_commit_the_second_half
     let committed = || new.log.run("topic consume logs -o start -e -q --read-committed -f %o\\n");
     assert_eq!(committed(), "0\n");
 
-    assert_ne!(settled(|| bank.write(half, 1)), ErrorCode::None);
-    let commit = settled(|| bank.end(half, true).err().unwrap_or(ErrorCode::None));
+    assert_ne!(settled(|| bank.write(open_producer, 1)), ErrorCode::None);
+    let commit = settled(|| bank.end(open_producer, true).err().unwrap_or(ErrorCode::None));
     assert_eq!(commit, ErrorCode::InvalidProducerIdMapping);
 
     // A restart of the producer gives it an id that the old cluster has not used.
     let fresh = bank.init(TIMEOUT_MS);
-    assert!(fresh.0 > half.0.max(paid.0), "{fresh:?}");
+    assert!(fresh.0 > open_producer.0.max(committed_producer.0), "{fresh:?}");
     assert_eq!(settled(|| bank.write(fresh, 0)), ErrorCode::None);
     bank.end(fresh, true).expect("it is committed");
     await_ends(&mut bank, (6, 6));
