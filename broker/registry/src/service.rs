@@ -65,7 +65,7 @@ pub struct SchemaRegistry {
     replica: Arc<Replica>,
     workers: WorkQueue,
     /// Orders this broker's changes, which would otherwise make each other's appends fail.
-    changing: TenantLimiter,
+    change_limiter: TenantLimiter,
 }
 
 /// A request in progress.
@@ -126,7 +126,7 @@ impl SchemaRegistry {
         Self {
             replica: Arc::default(),
             workers: WorkQueue::with_tenant_limit(workers, WORKERS, WORKERS_PER_TENANT),
-            changing: TenantLimiter::new(1, 1),
+            change_limiter: TenantLimiter::new(1, 1),
         }
     }
 
@@ -186,8 +186,8 @@ impl SchemaRegistry {
         self.find(job, self.replica.current().filter(|_| is_due)?).await
     }
 
-    /// Returns a reply that has found something. An old copy cannot tell that something does not
-    /// exist.
+    /// Returns the reply from an old copy if it is a successful read. A "not found" from that copy
+    /// may be outdated.
     async fn find(&self, job: &Arc<Job>, old: Arc<Snapshot>) -> Option<RegistryReply> {
         let Answer { reply, entries } = self.answer(job, old).await.ok()?;
         (reply.status == 200 && entries.is_empty()).then_some(reply)
@@ -205,12 +205,12 @@ impl SchemaRegistry {
                 entries.iter().flat_map(|entry| &entry.value).map(Bytes::len).sum::<usize>()
             }
         };
-        let tenant_permit = self.changing.acquire_tenant(&job.tenant).await;
+        let tenant_permit = self.change_limiter.acquire_tenant(&job.tenant).await;
         // The pause for the rate limit delays only this tenant's other changes.
         if job.owner.is_some() {
             sleep(Duration::from_secs_f64(bytes as f64 / USER_BYTES_PER_SECOND)).await;
         }
-        let _permit = self.changing.acquire_shared(tenant_permit).await;
+        let _permit = self.change_limiter.acquire_shared(tenant_permit).await;
         self.change(job, deadline).await
     }
 
@@ -218,8 +218,8 @@ impl SchemaRegistry {
         match job.request.cost(&snapshot.catalog) {
             Cost::ById | Cost::Small => job.answer(&snapshot, false),
             Cost::Large => {
-                let own = Arc::clone(job);
-                self.workers.run(&job.tenant, move || own.answer(&snapshot, false)).await
+                let shared_job = Arc::clone(job);
+                self.workers.run(&job.tenant, move || shared_job.answer(&snapshot, false)).await
             }
         }
     }
@@ -232,10 +232,10 @@ impl SchemaRegistry {
     ) -> Result<RegistryReply, RetryReason> {
         let broker = &job.broker;
         while Instant::now() < deadline {
-            let own = Arc::clone(job);
+            let shared_job = Arc::clone(job);
             let snapshot = self.replica.pull(broker).await?;
             let cursor = snapshot.cursor;
-            let answered = broker.blocking(move |_| own.answer(&snapshot, true)).await;
+            let answered = broker.blocking(move |_| shared_job.answer(&snapshot, true)).await;
             let Answer { reply, entries } = answered.unwrap_or(Err(Unchecked))?;
             if entries.is_empty() {
                 return Ok(reply);

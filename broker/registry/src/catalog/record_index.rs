@@ -8,7 +8,7 @@ use engine::metadata::ChunkedMap;
 use super::Slot;
 use crate::record::Entry;
 
-/// The records behind each slot, and the sums of their sizes.
+/// The records that define each slot (an item of the catalog), and the sums of their sizes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordIndex {
     records: ChunkedMap<Slot, Arc<RecordInfo>>,

@@ -20,7 +20,8 @@ pub(crate) struct Version {
     pub(crate) content: Content,
     /// True after a soft deletion.
     pub(crate) is_deleted: bool,
-    /// The offset of its first record. If two schemas have the same id, the lower rank counts.
+    /// The offset of its first record. If two schemas have the same id, the one with the lower rank
+    /// wins.
     pub(super) rank: i64,
     /// The fields that other registries have written, and that we write back.
     other: Map<String, Value>,

@@ -37,8 +37,8 @@ impl Proxy {
         from.admit();
         let call = read_call(request, |_| true).await?;
         let limit = self.options.operation_timeout;
-        let late = |_| format!("No broker has responded within {limit:?}. Try again");
-        let reply = timeout(limit, self.forward(&call)).await.map_err(late);
+        let timed_out = |_| format!("No broker has responded within {limit:?}. Try again");
+        let reply = timeout(limit, self.forward(&call)).await.map_err(timed_out);
         reply.and_then(|reply| reply).map_err(Refusal::NotForwarded)
     }
 

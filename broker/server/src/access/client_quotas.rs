@@ -134,9 +134,9 @@ impl ClientQuotas {
         pause
     }
 
-    /// Returns whether this broker stores at least `times` as much as a storage quota allows.
-    pub(crate) fn is_full(&self, (quota, entity): &AppliedQuota, times: f64) -> bool {
-        self.stored.of(entity).is_some_and(|bytes| bytes as f64 >= times * quota.limit())
+    /// Returns whether this broker stores at least `factor` as much as a storage quota allows.
+    pub(crate) fn is_full(&self, (quota, entity): &AppliedQuota, factor: f64) -> bool {
+        self.stored.of(entity).is_some_and(|bytes| bytes as f64 >= factor * quota.limit())
     }
 
     /// Returns the recent use of all quotas that limit a rate.
@@ -162,8 +162,8 @@ impl ClientQuotas {
     }
 
     fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<QuotaState>, f64) {
-        let (quota, sharing) = quota;
-        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(&sharing);
+        let (quota, shared_entity) = quota;
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(&shared_entity);
         let mut tracked = self.tracked[hash as usize % SHARDS].lock();
         tracked.evict_idle(now);
         let rate = match key {
@@ -177,7 +177,7 @@ impl ClientQuotas {
                 ..QuotaState::default()
             })
         };
-        (Arc::clone(tracked.throttles.entry((key, sharing)).or_insert_with(new)), rate)
+        (Arc::clone(tracked.throttles.entry((key, shared_entity)).or_insert_with(new)), rate)
     }
 
     /// Returns how long a new connection waits, according to `max.connection.creation.rate` and the

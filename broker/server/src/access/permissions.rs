@@ -75,7 +75,7 @@ impl Permissions {
 
     /// Returns everything besides the principal that the decisions depend on. `None` without an
     /// authorizer.
-    pub(crate) fn basis(&self) -> Option<(Acls, IpAddr)> {
+    pub(crate) fn decision_inputs(&self) -> Option<(Acls, IpAddr)> {
         let (_, image, requester) = self.authorizer()?;
         Some((image.acls().clone(), requester.host))
     }
@@ -229,7 +229,7 @@ impl Permissions {
 
     /// Clears the bits in a response's "authorized operations" field for the operations that the
     /// client may not perform (KIP-430).
-    pub(crate) fn narrow(&self, operations: &mut i32, resource: ResourceType, name: &str) {
+    pub(crate) fn mask_operations(&self, operations: &mut i32, resource: ResourceType, name: &str) {
         for operation in Operation::ALL {
             let bit = 1 << operation.code();
             if *operations & bit != 0 && !self.allows(*operation, resource, name) {

@@ -24,7 +24,7 @@ const BYTES_COPIES: usize = 3;
 
 /// The bytes of a request whose copies do not count. The members of a large group must be able to
 /// wait in JoinGroup together.
-const PLAIN_BYTES: usize = 1 << 20;
+const UNCOUNTED_BYTES: usize = 1 << 20;
 
 /// The memory of a result that lists all configuration keys of a resource, with its encoded form.
 const CONFIGS_BYTES: usize = 12 << 10;
@@ -39,7 +39,7 @@ const NEW_TOPIC_BYTES: usize = 8 << 10;
 /// more.
 const FETCH_EXPANSION: usize = 32;
 
-/// The source of a response's size.
+/// The input with which the size of a response grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Growth {
     /// The request, or a limit that its handler applies.
@@ -153,7 +153,7 @@ pub(super) fn of_body(key: ApiKey, size: usize, measure: Measure) -> usize {
         ApiKey::Produce => 0,
         // The validator does not look into the tagged field of an extension.
         ApiKey::DescribeCluster => extension::decoded_bytes_max(size),
-        _ => BYTES_COPIES * size.saturating_sub(measure.text_bytes + PLAIN_BYTES),
+        _ => BYTES_COPIES * size.saturating_sub(measure.text_bytes + UNCOUNTED_BYTES),
     };
     let description = match key {
         ApiKey::DescribeConfigs => CONFIGS_BYTES + measure.options * CONFIGS_OPTION_BYTES,

@@ -61,8 +61,8 @@ impl QuotaOwner {
     }
 
     /// See [`QuotaMeter::storage_quota_error`].
-    pub(super) fn storage_quota_error(&self, topic: &str, times: f64) -> Option<String> {
-        self.meter.as_ref()?.storage_quota_error(topic, times)
+    pub(super) fn storage_quota_error(&self, topic: &str, factor: f64) -> Option<String> {
+        self.meter.as_ref()?.storage_quota_error(topic, factor)
     }
 
     /// Charges bytes that were read for the client, but not sent, to `consumer_byte_rate`.
@@ -172,12 +172,12 @@ impl QuotaMeter {
 
     /// Returns why a topic accepts no more records, if it has used up a storage quota this many
     /// times on this broker.
-    pub(super) fn storage_quota_error(&self, topic: &str, times: f64) -> Option<String> {
+    pub(super) fn storage_quota_error(&self, topic: &str, factor: f64) -> Option<String> {
         let (quota, entity) = self
             .image
             .quotas()
             .of_topic(QuotaKey::Storage, topic)
-            .find(|quota| self.broker.access.quotas.is_full(quota, times))?;
+            .find(|quota| self.broker.access.quotas.is_full(quota, factor))?;
         let limit = quota.limit();
         let broker = self.broker.node.id;
         Some(format!(

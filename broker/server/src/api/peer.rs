@@ -82,7 +82,7 @@ pub(crate) struct ClientConnection {
     /// True if it is a follower, which has no quotas.
     pub(crate) is_follower: bool,
     /// The memory in bytes that its last request holds until the response is complete. A handler
-    /// that parks more adds to it.
+    /// adds the memory that its parked request needs beyond that.
     pub(crate) request_cost: usize,
     /// Passes the permit of a response beyond its tenant's headroom to the connection.
     pub(crate) permit_slot: PermitSlot,
@@ -285,7 +285,7 @@ impl ClientConnection {
 
     /// Records that the client was refused before it named a user. `reason` completes "cannot log
     /// in: ".
-    pub(super) fn record_locked_out(
+    pub(super) fn record_refused_login(
         &self,
         broker: &Broker,
         id: &str,

@@ -122,7 +122,7 @@ impl Dispatcher {
             if matches!(peer.login, Login::Pending { chosen: None, .. }) {
                 let id = head.client_id.as_deref().unwrap_or_default();
                 let reason = "it does not use SASL";
-                peer.record_locked_out(&self.broker, id, ErrorCode::IllegalSaslState, reason);
+                peer.record_refused_login(&self.broker, id, ErrorCode::IllegalSaslState, reason);
             }
             return RawResponse::Close(format!("{:?} refused: {why}", entry.key));
         }
@@ -166,7 +166,7 @@ impl Dispatcher {
     /// refusals.
     pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, why: &str) {
         let reason = format!("TLS fails ({why})");
-        peer.record_locked_out(&self.broker, "", ErrorCode::NetworkException, &reason);
+        peer.record_refused_login(&self.broker, "", ErrorCode::NetworkException, &reason);
         self.broker.access.record_login(&peer.client("", Interface::Tls), &peer.listener, false);
     }
 
@@ -203,10 +203,10 @@ fn process<A: Api>(
     let is_decoded = fits.is_ok() && (!A::FOR_NODES || call.permissions.may_act_as_node());
     let mut request = if is_decoded { checked.decode()? } else { A::default() };
     // The first ApiVersions request precedes the name of the client's software.
-    let is_named =
+    let is_tracked =
         A::KEY != ApiKey::ApiVersions && call.peer.endpoint_type == EndpointType::Brokers;
     let client_id = call.head.client_id.as_deref().unwrap_or_default();
-    let activity = if is_named { call.peer.track(call.broker, client_id) } else { None };
+    let activity = if is_tracked { call.peer.track(call.broker, client_id) } else { None };
     let stopwatch = Stopwatch::start(call.broker, A::NAME, activity);
     let join = request.group_to_join().and_then(|group| JoinAttempt::of(&call, group));
     let within_limits = fits
@@ -219,7 +219,8 @@ fn process<A: Api>(
         let authorized = authorize(&mut request, version, &call.permissions);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
-    // A handler may deny something later, so the permissions are asked only for the response.
+    // A handler may deny something later, so the missing permission is looked up only when the
+    // response is encoded.
     let permissions = call.peer.is_sapwood.then(|| call.permissions.clone());
     let (stage, response_filter) = match admitted {
         Ok(response_filter) => (A::handle(call, request), Some(response_filter)),

@@ -129,7 +129,7 @@ impl BackupCoordinator {
             Box::pin(self.back_up(&mut *series.lock().await, listing)).await?;
             self.next_backup_at = now + config.remote.backup_interval;
             // The listing lacks the new backup. So the previous one stays for another backup
-            // generation. A broker whose metadata lags takes the new one for foreign, and would
+            // generation. A broker whose metadata lags treats the new one as foreign, and would
             // stop its uploads if it saw no own backup.
             self.delete_expired(listing).await;
         }

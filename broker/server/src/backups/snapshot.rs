@@ -28,8 +28,8 @@ use crate::logs::remote::bucket::Bucket;
 use crate::logs::remote::log_snapshot::LogSnapshot;
 use crate::logs::remote::upload::is_uploaded;
 
-/// The time after which the snapshot of a silent backup coordinator is dropped, with the segments
-/// that it keeps alive.
+/// The time after which the snapshot of an unresponsive backup coordinator is dropped, with the
+/// segments that it keeps alive.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 
 /// The steps of a backup, in their order. Their numbers are sent in [`TakeBackup`].

@@ -25,8 +25,8 @@ const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the lists is remembered. Its coordinator may
 /// only have been slow.
 const RETAINED_MS: i64 = 300_000;
-/// The time for which a group must have been active to be more than an experiment.
-const BRIEF_MS: i64 = 45_000;
+/// The time for which a group must have been active in order not to count as short-lived.
+const SHORT_LIVED_MS: i64 = 45_000;
 /// The time for which a group counts as active after it was seen to have members, or to commit.
 const ACTIVE_MS: i64 = 600_000;
 
@@ -219,7 +219,7 @@ impl GroupHistory {
             self.seen_active_at = Some(now);
         }
         self.active_at = if group.members > 0 { now } else { self.active_at.max(committed_at) };
-        if self.seen_at == 0 && now - self.active_at < BRIEF_MS {
+        if self.seen_at == 0 && now - self.active_at < SHORT_LIVED_MS {
             self.began_at = Some(now);
         }
         self.seen_at = now;
@@ -246,7 +246,7 @@ impl GroupHistory {
                 topic: name.to_string(),
                 members: group.members as i32,
                 idle_ms: (now - self.active_at).max(0),
-                is_brief: self.began_at.is_some_and(|at| self.active_at - at < BRIEF_MS),
+                is_brief: self.began_at.is_some_and(|at| self.active_at - at < SHORT_LIVED_MS),
                 is_unassigned: !group.assigned_topics.is_empty()
                     && !group.assigned_topics.contains(name),
                 // Members that have read all remaining records may not commit until the next one

@@ -116,12 +116,12 @@ impl Coordinators {
 impl CommitHold {
     /// Ends the delay. Returns the coordinators that have had no commit under way since it began.
     pub(crate) fn release(self) -> Vec<(PartitionIndex, LeaderEpoch)> {
-        let quiet = |(partition, first): &(PartitionIndex, QuiescentState)| {
+        let still_quiescent = |(partition, first): &(PartitionIndex, QuiescentState)| {
             let second = QuiescentState::of(&self.transactions.at(*partition)?)?;
             let is_same_term = first.coordinator.ptr_eq(&second.coordinator);
             (is_same_term && first.counts == second.counts).then_some((*partition, first.epoch))
         };
-        self.drained.iter().filter_map(quiet).collect()
+        self.drained.iter().filter_map(still_quiescent).collect()
     }
 }
 

@@ -43,7 +43,8 @@ impl ConfigShares {
         }
         let mut share = ConfigShare(self.entry(tenant).lock_owned().await);
         let image = node.image();
-        // This returns the headroom of deleted configurations, and of changes that have failed.
+        // A share cannot exceed the total, so this credits the tenant for deleted configurations
+        // and failed changes.
         *share.0 = image.configs().total_weight(ResourceKind::Group).min(*share.0);
         for change in requested {
             let Ok((resource, values)) = &*change else { continue };

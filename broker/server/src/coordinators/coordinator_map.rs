@@ -155,8 +155,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
 
     /// Returns the coordinator of a group or a transactional id, if it is on this broker.
     pub(super) fn of(&self, id: &str) -> Option<Arc<RunningCoordinator<M>>> {
-        let (place, _) = self.controller.image().coordinator(M::TOPIC, id)?;
-        self.at(place.partition)
+        let (topic_partition, _) = self.controller.image().coordinator(M::TOPIC, id)?;
+        self.at(topic_partition.partition)
     }
 
     /// Returns the coordinator of this partition, if it is on this broker.
@@ -559,30 +559,30 @@ mod tests {
             partition().become_leader(given, Instant::default());
         };
         let coordinator = coordinator(&hosted, clock);
-        let is_called = || coordinator.notify.notified().now_or_never().is_some();
+        let is_notified = || coordinator.notify.notified().now_or_never().is_some();
 
         lead(1, true);
-        let begins = txn::InitProducer {
+        let init_producer = txn::InitProducer {
             id: TransactionalId::new("bank"),
             timeout: Duration::from_secs(1),
             expected: None,
             fresh: ProducerId(1),
         };
         let (reply_sender, mut answer) = oneshot::channel();
-        let input = Input::Request(Ticket(1), begins.into());
+        let input = Input::Request(Ticket(1), init_producer.into());
         coordinator.handle(clock, input, (Ticket(1), reply_sender), |_, _| true);
-        assert!(is_called(), "it may have to wait for another offset");
+        assert!(is_notified(), "it may have to wait for another offset");
 
         lead(2, true);
-        assert!(is_called());
+        assert!(is_notified());
         coordinator.next(clock);
         let task = partition().unflushed().expect("there is something to sync");
         let flushed = task.run().expect("the disk works");
         drop(partition().flushed(flushed));
-        assert!(!is_called() && answer.try_recv().is_err());
+        assert!(!is_notified() && answer.try_recv().is_err());
 
         lead(3, false);
-        assert!(is_called());
+        assert!(is_notified());
         coordinator.next(clock);
         answer.try_recv().expect("the reply is safe to send");
     }

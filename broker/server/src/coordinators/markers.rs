@@ -155,7 +155,7 @@ async fn write(
             Err(_) => partitions,
         }
     });
-    let keep = async {
+    let store_missed = async {
         if !missed.is_empty() {
             // The next attempt sees in the metadata whether this has worked.
             drop(
@@ -167,7 +167,7 @@ async fn write(
             );
         }
     };
-    let (unwritten, ()) = tokio::join!(join_all(writes), keep);
+    let (unwritten, ()) = tokio::join!(join_all(writes), store_missed);
     remaining.extend(unwritten.into_iter().flatten());
     remaining
 }

@@ -3,7 +3,7 @@
 //!
 //! The coordinators know nothing of this, so their state is never evicted, and always loads. Only a
 //! request that would add to it is refused. The reservations are soft state: after a coordinator
-//! has moved, a group is inherited until it grows again.
+//! has moved, a group is *inherited*: it belongs to no client until it grows again.
 //!
 //! An id is measured again only after its reservation or its state has changed, so abandoned ids
 //! cost no time.
@@ -80,7 +80,8 @@ impl Reservations {
         let bytes = known.map_or(0, StoredReservation::bytes) + more;
         let fits = match known.map(StoredReservation::memory_pool) {
             _ if self.stored.is_inherited(&memory_pool) => true,
-            // Inherited state has already taken its headroom from this tenant.
+            // The existing bytes already count against this tenant's headroom, even if they are
+            // inherited, so only the growth is checked.
             Some(owner) if owner.tenant() == tenant || self.stored.is_inherited(owner) => {
                 self.stored.admits_growth(&memory_pool, more)
             }

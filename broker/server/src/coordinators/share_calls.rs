@@ -109,8 +109,8 @@ async fn call(
             coordinators.call_share_coordinator(key.clone(), request).await
         }
         leader => {
-            // A connection that has gone silent must not hold up the members for a whole request
-            // timeout.
+            // A connection that has stopped responding must not hold up the members for a whole
+            // request timeout.
             let limit = coordinators.node.config().queues.write_timeout + BACKOFF_MAX;
             timeout(limit, Box::pin(call_remote(coordinators, leader, key, request)))
                 .await

@@ -22,7 +22,7 @@ use crate::peers::lease::HeartbeatOutcome;
 /// The pause after a heartbeat that failed, or that did not unfence the broker.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
-/// The phase of the broker's life that a heartbeat reports.
+/// The phase of the broker's lifecycle that a heartbeat reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     /// It does not serve clients yet, and must stay fenced.

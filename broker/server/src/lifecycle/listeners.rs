@@ -233,9 +233,12 @@ fn for_clients(broker: &Arc<Broker>, extensions: ExtensionHandlers) -> HandlerFa
 fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     let controller = Arc::clone(&node.controller);
     let broker_handle = node.broker_handle.clone();
-    let reserve = MemoryPools::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
-    let admission =
-        Arc::new(NodeAdmission::new(node.settings.load().broker(), node.platform.clone(), reserve));
+    let memory_pools = MemoryPools::new(CONTROLLERS_BYTES, Arc::clone(&node.metrics));
+    let admission = Arc::new(NodeAdmission::new(
+        node.settings.load().broker(),
+        node.platform.clone(),
+        memory_pools,
+    ));
     Arc::new(move |peer| {
         let host = Arc::clone(&controller);
         let admission = Arc::clone(&admission);

@@ -31,7 +31,7 @@ pub(super) struct MetadataDir {
     /// The initial users and feature levels of the cluster, if this node bootstraps it.
     pub(super) bootstrap: BootstrapMetadata,
     /// The open directory; `None` if the metadata dir is also one of the log dirs.
-    own: Option<LogDir>,
+    separate: Option<LogDir>,
 }
 
 impl MetadataDir {
@@ -49,7 +49,7 @@ impl MetadataDir {
             cluster_id: config.node.cluster_id.as_deref().and_then(ClusterId::new),
             fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
         };
-        let own = if log_dirs.iter().any(|dir| is_same(dir, &path)) {
+        let separate = if log_dirs.iter().any(|dir| is_same(dir, &path)) {
             None
         } else {
             Some(LogDir::open(disk, &path, &owner())?)
@@ -65,12 +65,12 @@ impl MetadataDir {
             BootstrapMetadata::read(disk, &path)?
                 .with_users(config.node.initial_scram_users.as_ref())
         };
-        Ok(Self { has_log, adopted, initial, bootstrap, path, own })
+        Ok(Self { has_log, adopted, initial, bootstrap, path, separate })
     }
 
     /// Returns the dir's id, which identifies this node among the controllers.
     pub(super) fn directory_id(&self, logs: &LogDirs) -> DirectoryId {
-        let dir = self.own.as_ref();
+        let dir = self.separate.as_ref();
         let dir = dir.or_else(|| logs.stores().find(|dir| is_same(dir.path(), &self.path)));
         let id = dir.and_then(|dir| dir.identity().directory_id);
         id.expect("the metadata dir is open, and an open dir has an id")
@@ -78,7 +78,7 @@ impl MetadataDir {
 
     /// Returns the dir's id, unless it is one of the log dirs.
     pub(super) fn separate_id(&self) -> Option<DirectoryId> {
-        self.own.as_ref()?.identity().directory_id
+        self.separate.as_ref()?.identity().directory_id
     }
 
     /// Completes an adoption or a restore, now that the node has the metadata of its cluster.
@@ -106,8 +106,8 @@ impl MetadataDir {
     /// Marks this dir and all log dirs as belonging to the cluster.
     pub(super) fn join(&mut self, logs: &mut LogDirs, cluster_id: &str) -> Result<(), LogsError> {
         logs.join(cluster_id)?;
-        match (&mut self.own, ClusterId::new(cluster_id)) {
-            (Some(own), Some(cluster_id)) => Ok(own.join(&cluster_id)?),
+        match (&mut self.separate, ClusterId::new(cluster_id)) {
+            (Some(separate), Some(cluster_id)) => Ok(separate.join(&cluster_id)?),
             _ => Ok(()),
         }
     }
@@ -117,8 +117,8 @@ impl MetadataDir {
 const INITIAL_CONTROLLERS: &str = "sapwood-initial-controllers";
 
 /// Stores the initial controllers in a metadata dir that has no log yet.
-pub fn set_initial_controllers(dir: &Path, first: &InitialControllers) -> io::Result<()> {
-    let text = format!("{first}\n");
+pub fn set_initial_controllers(dir: &Path, controllers: &InitialControllers) -> io::Result<()> {
+    let text = format!("{controllers}\n");
     write_file(&AnyDisk::OS, &dir.join(INITIAL_CONTROLLERS), text.as_bytes())?;
     AnyDisk::OS.sync_dir(dir)
 }
@@ -134,6 +134,6 @@ fn initial_controllers(
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(failed(error)),
     };
-    let first = InitialControllers::parse(&String::from_utf8_lossy(&text));
-    first.map(Some).map_err(|why| failed(io::Error::new(io::ErrorKind::InvalidData, why)))
+    let controllers = InitialControllers::parse(&String::from_utf8_lossy(&text));
+    controllers.map(Some).map_err(|why| failed(io::Error::new(io::ErrorKind::InvalidData, why)))
 }

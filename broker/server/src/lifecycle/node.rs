@@ -200,8 +200,8 @@ impl Node {
         let failed = std::io::Error::other;
         let opened = broker.blocking(|broker| Reconciler::open(Arc::clone(broker))).await;
         let reconciler = opened.map_err(failed)??;
-        // The controller must hear of lost replicas before `catch_up` creates empty logs for them,
-        // and before the heartbeats can unfence this broker.
+        // The controller must be told of lost replicas before `catch_up` creates empty logs for
+        // them, and before the heartbeats can unfence this broker.
         if let Some(registration) = &registration {
             lost_replicas::report(broker, registration, reconciler.lost_replicas()).await?;
         }

@@ -18,7 +18,7 @@ use crate::logs::dirs::FoundLog;
 use crate::logs::hosted::Partition;
 use crate::logs::topic::log_config;
 
-/// A log that was found, and the result of opening log.
+/// A log that was found, and the result of opening it.
 struct Opened {
     found: FoundLog,
     topic_id: TopicId,
@@ -64,7 +64,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
         }
     };
     check_last_epoch(&mut log, image, partition, topic_id);
-    // The controller hears only of the losses in topics that exist, so a log that moves to the
+    // The controller is told only of the losses in topics that exist, so a log that moves to the
     // trash must remember its own.
     let is_deleted = image.trash().deleted_at(topic_id).is_some() && id_by_name != topic_id;
     if is_deleted && (log.lost().is_some() || dirs[found.log_dir].is_outdated()) {

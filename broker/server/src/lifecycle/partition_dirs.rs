@@ -209,9 +209,9 @@ impl Reconciler {
 
             // The topic may have been deleted while the task ran. If it is still in the trash, the
             // log is hosted, and the next plan moves it there.
-            let is_gone_for_good =
+            let is_permanently_deleted =
                 image.topics().by_id(topic_id).is_none() && image.trash().get(topic_id).is_none();
-            if is_gone_for_good {
+            if is_permanently_deleted {
                 self.queue(&id, log_dir, DiskTask::Remove(None, RetireReason::Delete));
                 continue;
             }

@@ -58,11 +58,12 @@ fn join_options(config: &BrokerConfig, initial: Option<&InitialControllers>) -> 
 /// Returns the controllers that the configuration names, with their node ids if these are
 /// configured.
 pub fn configured_controllers(config: &BrokerConfig) -> Vec<ConfiguredController> {
-    let fixed = addresses(config).into_iter();
-    let fixed: Vec<_> =
-        fixed.map(|(id, endpoints)| ConfiguredController { id: Some(id), endpoints }).collect();
-    if !fixed.is_empty() {
-        return fixed;
+    let static_voters = addresses(config).into_iter();
+    let static_voters: Vec<_> = static_voters
+        .map(|(id, endpoints)| ConfiguredController { id: Some(id), endpoints })
+        .collect();
+    if !static_voters.is_empty() {
+        return static_voters;
     }
     let found = |at: &HostPort| ConfiguredController { id: None, endpoints: endpoint(config, at) };
     config.cluster.bootstrap.iter().map(found).collect()

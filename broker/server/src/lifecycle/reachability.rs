@@ -80,7 +80,7 @@ async fn probe(broker: &Broker, peers: &[Peer]) -> Vec<Option<client::Error>> {
     join_all(peers.iter().map(|&(id, epoch)| broker.node.peers.probe(id, epoch))).await
 }
 
-/// Returns the brokers that follow `last` in the ring of ids, and moves `last` on. `others` is
+/// Returns the brokers that follow `last` by id, wrapping around, and advances `last`. `others` is
 /// sorted.
 fn next_sample(others: &[Peer], last: &mut NodeId) -> Vec<Peer> {
     let (earlier, later) = others.split_at(others.partition_point(|(id, _)| *id <= *last));

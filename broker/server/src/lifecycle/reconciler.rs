@@ -173,7 +173,7 @@ impl Reconciler {
         let reconfigurations = self.reconfigure_grown_topics(image, &diff);
 
         // Some topics have not changed in the metadata, but have actions that were left for later.
-        let verified = std::mem::take(&mut *self.broker.partitions.events.trusted.lock());
+        let verified = std::mem::take(&mut *self.broker.partitions.events.verified.lock());
         for id in &verified {
             diff.topics.push(replan(&id.topic));
         }

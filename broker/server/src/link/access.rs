@@ -96,8 +96,8 @@ pub(super) fn grants_access<'a>(
         && topics.any(|name| matches(pattern, name))
 }
 
-/// Rejects a new ACL entry that grants access to the resources of a link whose source decides on
-/// that.
+/// Rejects a new ACL entry that grants access to the resources of a link whose ACLs are copied from
+/// its source.
 pub(crate) fn check_new_acl(
     manager: &LinkManager,
     acl: &(ResourcePattern, AclEntry),
@@ -110,8 +110,8 @@ pub(crate) fn check_new_acl(
     check_grant(manager, acl, None)
 }
 
-/// Rejects an entry that grants access to the resources of a link whose source decides on that,
-/// unless that link is `except`.
+/// Rejects an entry that grants access to the resources of a link whose ACLs are copied from its
+/// source, unless that link is `except`.
 pub(super) fn check_grant(
     manager: &LinkManager,
     (pattern, entry): &(ResourcePattern, AclEntry),

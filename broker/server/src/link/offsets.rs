@@ -166,12 +166,12 @@ fn plan(known: &mut CopiedOffsets, offsets: GroupOffsets, ends: &Ends) -> Offset
     let mut due = Vec::new();
     for (partition, latest) in offsets {
         let Some(latest) = latest else { continue };
-        let is_here =
+        let is_reached =
             |one: &CommittedOffset| ends.get(&partition).is_some_and(|end| one.offset <= *end);
         let earlier = waiting.remove(&partition).filter(|earlier| earlier.offset <= latest.offset);
         let (ready, ahead) = match earlier {
-            _ if is_here(&latest) => (Some(latest), None),
-            Some(earlier) if is_here(&earlier) => (Some(earlier), Some(latest)),
+            _ if is_reached(&latest) => (Some(latest), None),
+            Some(earlier) if is_reached(&earlier) => (Some(earlier), Some(latest)),
             earlier => (None, earlier.or(Some(latest))),
         };
         if let Some(ahead) = ahead {

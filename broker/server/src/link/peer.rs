@@ -48,8 +48,8 @@ pub(crate) async fn handle(
         }
         Ok(Vec::new())
     };
-    let late = |_| ApiError::new(ErrorCode::RequestTimedOut, "it did not get ready in time");
-    timeout(HANDLE_TIMEOUT, handling).await.map_err(late)?
+    let timed_out = |_| ApiError::new(ErrorCode::RequestTimedOut, "it did not get ready in time");
+    timeout(HANDLE_TIMEOUT, handling).await.map_err(timed_out)?
 }
 
 async fn report(

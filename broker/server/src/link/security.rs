@@ -334,7 +334,8 @@ impl SourceSecurity {
                 ResourceType::TransactionalId => ids.narrowed(&pattern),
                 _ => Vec::new(),
             };
-            // The administrators of this source must not open the source of another link.
+            // The administrators of this source must not grant access to the topics of another
+            // link.
             patterns.retain(|pattern| {
                 check_grant(manager, &(pattern.clone(), entry.clone()), Some(link)).is_ok()
             });

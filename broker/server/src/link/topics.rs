@@ -20,8 +20,8 @@ use super::stop_topic;
 /// The number of topics in one request to the source or to the controller.
 pub(super) const TOPICS_PER_REQUEST: usize = 100;
 
-/// The number of consecutive syncs in which the source must deny that a topic exists. One broker's
-/// metadata may be out of date.
+/// The number of consecutive syncs in which the source must report a topic as unknown before its
+/// copy stops. One broker's metadata may be out of date.
 const MISSING_SYNCS_MIN: u32 = 3;
 
 /// The keys that are copied even if the topic only inherits them from the source's brokers. With

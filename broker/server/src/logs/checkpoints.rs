@@ -2,7 +2,8 @@
 //! records after them.
 //!
 //! The first and the last checkpoint of a process are full: they include every partition, and so
-//! does one in an hour. The others include only [those that have changed](super::by_dir).
+//! does a periodic one, hourly by default. The others include only [those that have
+//! changed](super::by_dir).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use super::dirs::LogDirId;
 use super::hosted::{CloseState, HostedPartition};
 
 /// The number of logs that are closed in parallel, so that the file system merges their syncs.
-const CLOSERS: usize = 16;
+const CLOSE_THREADS: usize = 16;
 
 /// Closes a log. Returns whether the next start may trust it.
 fn close(hosted: &Arc<HostedPartition>) -> bool {
@@ -33,8 +34,9 @@ impl Partitions {
     /// Closes every log. Returns whether all of them were closed cleanly.
     pub(crate) fn close_logs(&self) -> bool {
         let workers = &self.node.platform.workers;
-        let mut all_closed =
-            !workers.parallel_map(&self.registry.partitions(), CLOSERS, close).contains(&false);
+        let mut all_closed = !workers
+            .parallel_map(&self.registry.partitions(), CLOSE_THREADS, close)
+            .contains(&false);
         // The next start keeps such a replica if it has been assigned to this broker again.
         for hosted in std::mem::take(&mut *self.retired.lock()).values() {
             all_closed &= hosted.unverified_reason().is_none()

@@ -9,8 +9,9 @@
 //! | when it is [forced](HostedPartition::force_dirty) | every maintenance task | it is new, has moved, or has new settings |
 //!
 //! The dirty set only selects partitions. Each task decides from the partition's own state, so a
-//! needless work item does no harm. Deadlines are dates, and therefore follow a jump of the clock.
-//! A slow [resync](run_resync) of all partitions limits the delay that a missed event could cause.
+//! needless work item does no harm. Deadlines are wall-clock times, and therefore follow a jump of
+//! the clock. A slow [resync](run_resync) of all partitions limits the delay that a missed event
+//! could cause.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -28,7 +29,7 @@ use super::dirs::LogDirId;
 use super::hosted::HostedPartition;
 
 /// The pause between two resyncs.
-const PASS_PAUSE: Duration = Duration::from_secs(600);
+const RESYNC_PAUSE: Duration = Duration::from_secs(600);
 
 /// The number of partitions that a resync marks as dirty at once.
 const RESYNC_BATCH_SIZE: usize = 128;
@@ -41,7 +42,7 @@ const BATCH_PAUSE: Duration = Duration::from_secs(10);
 pub(crate) struct DirtySets {
     by_dir: Vec<DirtySet>,
     next_number: AtomicU64,
-    /// The maintenance tasks that this broker has a task for.
+    /// The maintenance tasks that run on this broker, as a bit mask.
     tasks: u16,
 }
 
@@ -343,7 +344,7 @@ impl Partitions {
 /// Marks all partitions as dirty at a fixed rate, until it is aborted.
 pub(super) async fn run_resync(partitions: Arc<Partitions>) {
     loop {
-        sleep(PASS_PAUSE).await;
+        sleep(RESYNC_PAUSE).await;
         let all: Vec<_> = partitions.registry.partitions().iter().map(Arc::downgrade).collect();
         for batch in all.chunks(RESYNC_BATCH_SIZE) {
             for hosted in batch.iter().filter_map(Weak::upgrade) {

@@ -176,8 +176,8 @@ impl Following {
         for source in self.sources.borrow().iter() {
             let state = source.state.lock();
             if state.stalled_for().is_some_and(|time| time >= limit) {
-                let silence = || "its fetches get no response".to_owned();
-                stalled.insert(source.leader, state.error.clone().unwrap_or_else(silence));
+                let no_response = || "its fetches get no response".to_owned();
+                stalled.insert(source.leader, state.error.clone().unwrap_or_else(no_response));
             }
         }
         stalled

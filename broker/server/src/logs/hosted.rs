@@ -84,7 +84,7 @@ pub struct PartitionGuard<'a> {
     hosted: &'a HostedPartition,
     access: Access,
     /// The offsets for the checkpoints, when it was locked. They cannot change without a guard, so
-    /// no change goes untracked_mut.
+    /// no change goes unnoticed.
     checkpointed: [Offset; 3],
 }
 

@@ -28,11 +28,11 @@ const PRODUCERS_MAX: usize = 100_000;
 
 /// The interval at which a log dir's generation counter is incremented. After a crash, the broker
 /// detects a restored backup if that backup is more than two generations old.
-const GENERATION: Duration = Duration::from_secs(5);
+const GENERATION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The number of checkpoint intervals after which the files are replaced, so that damage to them
 /// does not last.
-const RENEWAL: u32 = 60;
+const INTERVALS_PER_FULL_CHECKPOINT: u32 = 60;
 
 /// Runs until it is aborted.
 pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
@@ -48,10 +48,11 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
         tokio::time::interval_at(tokio::time::Instant::now() + retention, retention);
     let checkpoint = partitions.config().log.flush_offset_checkpoint_interval;
     let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
-    let renewal = checkpoint.period() * RENEWAL;
-    let mut renewal = tokio::time::interval_at(tokio::time::Instant::now() + renewal, renewal);
+    let full_checkpoint = checkpoint.period() * INTERVALS_PER_FULL_CHECKPOINT;
+    let mut full_checkpoint =
+        tokio::time::interval_at(tokio::time::Instant::now() + full_checkpoint, full_checkpoint);
     let mut idle_eviction = tokio::time::interval(IDLE_EVICTION);
-    let mut generation = tokio::time::interval(GENERATION);
+    let mut generation = tokio::time::interval(GENERATION_INTERVAL);
     generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -76,7 +77,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
             () = dir.checkpoints_wanted() => partitions.run_pass(move |partitions| {
                 partitions.write_checkpoints_in(log_dir);
             }).await,
-            _ = renewal.tick() => dir.request_full_checkpoint(),
+            _ = full_checkpoint.tick() => dir.request_full_checkpoint(),
             _ = checkpoint.tick() => partitions.run_pass(move |partitions| {
                 partitions.sync_remaining(log_dir);
                 partitions.write_checkpoints_in(log_dir);
@@ -95,7 +96,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
 }
 
 impl Partitions {
-    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and
+    /// Releases the memory and files that idle logs do not need, and forgets expired producers and
     /// old traffic.
     fn evict_idle_logs(&self, log_dir: LogDirId) {
         let now = self.node.platform.clock.now();

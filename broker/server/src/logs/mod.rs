@@ -115,7 +115,7 @@ pub(crate) struct Events {
     pub(crate) verification_began: Notify,
     pub(crate) verification_ended: Notify,
     /// The replicas whose verification has ended since the last pass of the reconciler.
-    pub(crate) trusted: Mutex<Vec<TopicPartition>>,
+    pub(crate) verified: Mutex<Vec<TopicPartition>>,
     /// A partition has joined the `undeleted` ones.
     undeleted_waits: Notify,
     /// Incremented when retention should run before its next interval.

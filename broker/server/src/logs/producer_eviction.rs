@@ -34,7 +34,8 @@ struct Stage {
 }
 
 const STAGES: [Stage; 2] = [
-    // By default, clients have given up a batch after five minutes, so these cannot be missed.
+    // By default, clients have given up a batch after five minutes, so these ids have no retry left
+    // to deduplicate.
     Stage { from_percent: 80, to_percent: 70, idle_ms_min: 300_000, kept_per_partition: 0 },
     // The alternative is a refusal. A follower does not know the tenants of its ids, so the number
     // that each partition keeps protects ordinary topics from a flood in others.
@@ -95,7 +96,7 @@ impl Partitions {
         }
         let excess_bytes = usage.used.saturating_sub(usage.max / 100 * stage.to_percent);
         let mut left = excess_bytes.div_ceil(PRODUCER_BYTES);
-        // Appends stamp their producers with the same clock.
+        // Appends record a producer's last use with the same clock.
         let now = self.node.peers.date();
         let evictable = |hosted: &HostedPartition, partition: &Partition| {
             let producers = partition.log().producers();

@@ -1,6 +1,7 @@
 //! The reservations for the producers of one partition. A tenant is charged for each producer id
-//! that it brings to the leader, until the id expires or is [evicted](super::producer_eviction).
-//! The others, which were copied from a leader or loaded from the disk, are inherited.
+//! that it is the first to use on the leader, until the id expires or is
+//! [evicted](super::producer_eviction). The others, which were copied from a leader or loaded from
+//! the disk, are *inherited*: they belong to no client.
 //!
 //! A partition accepts any sequence from a producer that it does not know. So after a refusal, the
 //! batches that are in flight behind the refused one must fail too, even if memory is free by then.

@@ -161,13 +161,13 @@ pub(crate) fn remote(
 pub(crate) async fn read(
     partitions: &Partitions,
     tenant: &Tenant,
-    place: (&Arc<HostedPartition>, Offset),
+    position: (&Arc<HostedPartition>, Offset),
     bytes_max: usize,
     isolation: Isolation,
 ) -> Result<Chunk, ErrorCode> {
     let deadline = Instant::now() + partitions.config().remote.fetch_max_wait;
     loop {
-        let completion = match try_read(partitions, tenant, place, bytes_max, isolation).await {
+        let completion = match try_read(partitions, tenant, position, bytes_max, isolation).await {
             Ok(chunk) => return Ok(chunk),
             Err(NotRead::Failed(code)) => return Err(code),
             Err(NotRead::Pending(completion)) => completion,

@@ -117,7 +117,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a backup relies on the delay of commits, without a second reading",
         by: By::Backups,
         file: "broker/server/src/coordinators/commit_hold.rs",
-        place: "«self.drained.iter().filter_map(quiet).collect()»",
+        place: "«self.drained.iter().filter_map(still_quiescent).collect()»",
         wrong: "self.drained.iter().map(|(partition, first)| (*partition, first.epoch)).collect()",
     },
     Mutation {

@@ -116,8 +116,8 @@ impl Exchange {
         let keys = Keys::of(self.hash, &salted);
         let owner = token.owner.strip_prefix("User:").unwrap_or(&token.owner);
         let credential = ScramCredential { salt, iterations: ITERATIONS, keys };
-        let holds = until > context.now.wall;
-        holds
+        let is_unexpired = until > context.now.wall;
+        is_unexpired
             .then(|| (owner.into(), Credential::Delegation(id.into(), until), Arc::new(credential)))
     }
 }
@@ -134,9 +134,9 @@ impl Challenged {
         }
         let auth_message = format!("{},{unproven}", self.auth_message);
         let keys = &self.credential.keys;
-        let is_known = keys.accept(hash, &auth_message, &message.bytes('p')?);
+        let is_proof_valid = keys.accept(hash, &auth_message, &message.bytes('p')?);
         let signature = || format!("v={}", to_base64(&keys.signature(hash, &auth_message)));
-        is_known.then(|| {
+        is_proof_valid.then(|| {
             Step::Authenticated(self.user.clone(), self.source.clone(), signature().into())
         })
     }

@@ -44,15 +44,15 @@ impl Session {
         source: Credential,
         now: Now,
     ) -> Self {
-        let lasting = auth.logins.reauth_after.get(&mechanism).copied();
-        let token_lasts = match &source {
+        let lifetime_max = auth.logins.reauth_after.get(&mechanism).copied();
+        let token_lifetime = match &source {
             Credential::Token(until) | Credential::Delegation(_, until) => {
                 let left = until.get().saturating_sub(now.wall.get());
                 Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
             }
             Credential::Configuration | Credential::User(..) => None,
         };
-        let until = lasting.into_iter().chain(token_lasts).min();
+        let until = lifetime_max.into_iter().chain(token_lifetime).min();
         let principal = format!("User:{user}").into();
         Self { principal, mechanism, source, until: until.map(|left| now.instant.after(left)) }
     }
@@ -96,8 +96,9 @@ impl Session {
                 (current != Some(used)).then_some("the user's password was changed")
             }
             Credential::Delegation(id, until) => {
-                let lasts = image.tokens().get(id).is_some_and(|token| token.until >= until.get());
-                (!lasts).then_some("delegation token has expired, or its lifetime was shortened")
+                let is_valid =
+                    image.tokens().get(id).is_some_and(|token| token.until >= until.get());
+                (!is_valid).then_some("delegation token has expired, or its lifetime was shortened")
             }
             Credential::Configuration | Credential::Token(_) => None,
         }

@@ -44,7 +44,7 @@ impl Api for ApiVersionsRequest {
         if call.version() >= 3 {
             let name = &request.client_software_name;
             let version = &request.client_software_version;
-            if !is_plain(name) || !is_plain(version) {
+            if !is_valid_name(name) || !is_valid_name(version) {
                 return refused(ErrorCode::InvalidRequest);
             }
             let cluster_id = &*call.broker.node.cluster_id;
@@ -137,7 +137,7 @@ fn check_expected_node(
 
 /// Returns whether the text has only letters, digits, dots and dashes, with a letter or digit at
 /// both ends (KIP-511).
-fn is_plain(text: &str) -> bool {
+fn is_valid_name(text: &str) -> bool {
     let inner = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'-';
     let outer = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
     let bytes = text.as_bytes();
@@ -190,9 +190,12 @@ mod tests {
 
     #[test]
     fn client_names_that_could_forge_a_log_line_are_refused() {
-        assert!(is_plain("apache-kafka-java") && is_plain("4.3.1"));
+        assert!(is_valid_name("apache-kafka-java") && is_valid_name("4.3.1"));
         assert!(
-            !is_plain("") && !is_plain("-x") && !is_plain("a\nb") && !is_plain(&"x".repeat(129))
+            !is_valid_name("")
+                && !is_valid_name("-x")
+                && !is_valid_name("a\nb")
+                && !is_valid_name(&"x".repeat(129))
         );
     }
 }

@@ -28,7 +28,7 @@ impl Api for DescribeClusterRequest {
             )?;
         }
         authorization.redact(|permissions, response| {
-            permissions.narrow(
+            permissions.mask_operations(
                 &mut response.cluster_authorized_operations,
                 ResourceType::Cluster,
                 CLUSTER_NAME,

@@ -87,11 +87,11 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             result.with_error_code(ErrorCode::KafkaStorageError.code())
         }
     });
-    let wrong = broker.node.peers.clock_check.wrong_by(broker.node.platform.clock.now());
-    let wrong = wrong.map(|skew| ClockSkew { ahead_ms: skew.ahead_ms() }.to_fields());
+    let clock_skew = broker.node.peers.clock_check.wrong_by(broker.node.platform.clock.now());
+    let clock_skew = clock_skew.map(|skew| ClockSkew { ahead_ms: skew.ahead_ms() }.to_fields());
     DescribeLogDirsResponse::default()
         .with_results(dirs.collect())
-        .with_unknown_tagged_fields(wrong.unwrap_or_default())
+        .with_unknown_tagged_fields(clock_skew.unwrap_or_default())
 }
 
 /// Returns the hosted partitions that a request names, each of them once.

@@ -61,9 +61,10 @@ fn described(quorum: &QuorumInfo, clock: Clock, version: i16) -> PartitionData {
         let states = replicas.iter().map(|replica| {
             // The leader's log end offset is known only if the leader itself reported the quorum
             // state. The leader is always caught up, so use the current time for its timestamps.
-            let is_here = quorum.leader == Some(replica.id) && replica.log_end_offset.get() >= 0;
+            let is_reporting_leader =
+                quorum.leader == Some(replica.id) && replica.log_end_offset.get() >= 0;
             let time = |ago: Option<Duration>| {
-                if is_here {
+                if is_reporting_leader {
                     clock.wall()
                 } else {
                     ago.map_or(TimestampMs::NONE, |ago| clock.wall_before(ago))

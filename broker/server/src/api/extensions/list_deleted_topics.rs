@@ -7,7 +7,7 @@ impl Handler for ListDeletedTopics {
 
     async fn handle(self, from: RequestSender) -> Result<Vec<DeletedTopic>, ApiError> {
         let mut topics = from.broker.partitions.deleted_topics();
-        if !from.owns_trash() {
+        if !from.may_manage_trash() {
             topics.retain(|topic| from.may_delete(&topic.name));
         }
         Ok(topics)

@@ -13,12 +13,12 @@ impl Handler for PurgeDeletedTopics {
 
     async fn handle(self, from: RequestSender) -> Result<Vec<Uuid>, ApiError> {
         let image = from.broker.image();
-        let owns_trash = from.owns_trash();
+        let may_manage_trash = from.may_manage_trash();
         let mut topics = Vec::new();
         for id in BTreeSet::from_iter(self.ids).into_iter().map(TopicId) {
             let Some(trashed) = image.trash().get(id) else { continue };
             let name = &trashed.topic.name;
-            let allowed = if owns_trash {
+            let allowed = if may_manage_trash {
                 from.permissions.record(Operation::Delete, ResourceType::Topic, name, true)
             } else {
                 from.permissions.require(Operation::Delete, ResourceType::Topic, name)

@@ -29,7 +29,7 @@ impl RequestSender {
 
     /// Returns whether the sender may list and purge all deleted topics. Anyone else needs Delete
     /// on each of them.
-    pub(super) fn owns_trash(&self) -> bool {
+    pub(super) fn may_manage_trash(&self) -> bool {
         let may =
             |operation| self.permissions.may_see(operation, ResourceType::Cluster, CLUSTER_NAME);
         may(Operation::Alter) || may(Operation::Delete)

@@ -60,7 +60,11 @@ impl Api for ConsumerGroupDescribeRequest {
 /// Removes the members of a group if they would reveal topics that the client may not see
 /// (KAFKA-18813).
 fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
-    permissions.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
+    permissions.mask_operations(
+        &mut group.authorized_operations,
+        ResourceType::Group,
+        &group.group_id,
+    );
     let may_see = |member: &Member| {
         // If a member subscribes by pattern, topic names appear only in its assignments.
         let assigned = [&member.assignment, &member.target_assignment]

@@ -29,7 +29,7 @@ impl Api for DescribeGroupsRequest {
         );
         authorization.redact(|permissions, response| {
             for group in &mut response.groups {
-                permissions.narrow(
+                permissions.mask_operations(
                     &mut group.authorized_operations,
                     ResourceType::Group,
                     &group.group_id,
@@ -73,8 +73,8 @@ fn described(version: i16, group: DescribedGroup, allowed: Operations) -> WireGr
         }
         error => entry.with_error_code(error.code()),
     };
-    let may_know = entry.error_code == 0;
-    entry.with_authorized_operations(allowed.if_requested(version >= 3 && may_know).bits())
+    let has_no_error = entry.error_code == 0;
+    entry.with_authorized_operations(allowed.if_requested(version >= 3 && has_no_error).bits())
 }
 
 fn member_of(version: i16, member: DescribedMember) -> DescribedGroupMember {

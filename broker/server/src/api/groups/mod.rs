@@ -85,7 +85,7 @@ where
         requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.call(request)).collect()
     };
     let mut in_flight = send_some();
-    let are_all_asked = in_flight.len() < IN_FLIGHT_MAX;
+    let are_all_sent = in_flight.len() < IN_FLIGHT_MAX;
     let work = async move {
         let mut replies = Vec::new();
         while !in_flight.is_empty() {
@@ -95,7 +95,7 @@ where
         respond(replies)
     };
     // The client's next request must not overtake the group requests that have not been sent yet.
-    if are_all_asked { Stage::waiting(work) } else { Stage::running(work) }
+    if are_all_sent { Stage::waiting(work) } else { Stage::running(work) }
 }
 
 /// Returns the sender of a heartbeat to a share group or a streams group.

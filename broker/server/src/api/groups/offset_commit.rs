@@ -82,7 +82,7 @@ fn commit(
             refused.push(refusal(requested, &missing, error));
         }
         topics.extend(
-            known.ok().filter(|_| !existing.is_empty()).map(|topic| positions(topic, &existing)),
+            known.ok().filter(|_| !existing.is_empty()).map(|topic| commit_topic(topic, &existing)),
         );
     }
     // Versions 2 to 4 may request a retention time; −1 means the broker's default.
@@ -99,8 +99,8 @@ fn commit(
     (commit, refused)
 }
 
-fn positions(topic: &Topic, partitions: &[&OffsetCommitRequestPartition]) -> CommitTopic {
-    let position = |partition: &&OffsetCommitRequestPartition| CommitPartition {
+fn commit_topic(topic: &Topic, partitions: &[&OffsetCommitRequestPartition]) -> CommitTopic {
+    let commit_partition = |partition: &&OffsetCommitRequestPartition| CommitPartition {
         partition: PartitionIndex(partition.partition_index),
         offset: Offset(partition.committed_offset),
         leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
@@ -109,7 +109,7 @@ fn positions(topic: &Topic, partitions: &[&OffsetCommitRequestPartition]) -> Com
     CommitTopic {
         name: topic.name.clone(),
         id: topic.id,
-        partitions: partitions.iter().map(position).collect(),
+        partitions: partitions.iter().map(commit_partition).collect(),
     }
 }
 

@@ -49,12 +49,12 @@ impl Api for StreamsGroupDescribeRequest {
         call_coordinators(&call, groups, move |replies| {
             let groups = ids.into_iter().zip(replies).map(|(group_id, reply)| {
                 let error = match reply {
-                    Ok(DescribedRoster::Streams(group, memory)) => {
+                    Ok(DescribedRoster::Streams(group, soft_state)) => {
                         return DescribedGroup {
                             topology_description_status,
                             group_id,
                             authorized_operations,
-                            ..described(&group, &memory, &image)
+                            ..described(&group, &soft_state, &image)
                         };
                     }
                     Ok(_) if group_id.is_empty() => {
@@ -76,13 +76,18 @@ impl Api for StreamsGroupDescribeRequest {
 
 /// Removes the description of a group if it would reveal topics that the client may not see.
 fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
-    permissions.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
-    let may_see = |part: &DescribedSubtopology| {
-        let internal = part.repartition_source_topics.iter().chain(&part.state_changelog_topics);
-        let mut topics = part
+    permissions.mask_operations(
+        &mut group.authorized_operations,
+        ResourceType::Group,
+        &group.group_id,
+    );
+    let may_see = |subtopology: &DescribedSubtopology| {
+        let internal =
+            subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics);
+        let mut topics = subtopology
             .source_topics
             .iter()
-            .chain(&part.repartition_sink_topics)
+            .chain(&subtopology.repartition_sink_topics)
             .chain(internal.map(|topic| &topic.name));
         topics.all(|topic| {
             permissions.require(Operation::Describe, ResourceType::Topic, topic).is_ok()
@@ -100,9 +105,10 @@ fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
     }
 }
 
-fn described(group: &StreamsGroup, memory: &StreamsSoftState, image: &Image) -> DescribedGroup {
+fn described(group: &StreamsGroup, soft_state: &StreamsSoftState, image: &Image) -> DescribedGroup {
     let members = group.members.iter().map(|(id, member)| {
-        let [task_offsets, task_end_offsets] = memory.offsets.get(id).cloned().unwrap_or_default();
+        let [task_offsets, task_end_offsets] =
+            soft_state.offsets.get(id).cloned().unwrap_or_default();
         let member = member.as_ref().clone();
         Member {
             member_id: wire(id),
@@ -142,12 +148,12 @@ fn topology(topology: Topology, image: &Image) -> DescribedTopology {
         };
         topics.into_iter().map(with_count).collect()
     };
-    let parts = topology.subtopologies.into_iter().map(|part| DescribedSubtopology {
-        subtopology_id: part.subtopology_id,
-        source_topics: part.source_topics,
-        repartition_sink_topics: part.repartition_sink_topics,
-        state_changelog_topics: counted(part.state_changelog_topics),
-        repartition_source_topics: counted(part.repartition_source_topics),
+    let parts = topology.subtopologies.into_iter().map(|subtopology| DescribedSubtopology {
+        subtopology_id: subtopology.subtopology_id,
+        source_topics: subtopology.source_topics,
+        repartition_sink_topics: subtopology.repartition_sink_topics,
+        state_changelog_topics: counted(subtopology.state_changelog_topics),
+        repartition_source_topics: counted(subtopology.repartition_source_topics),
     });
     DescribedTopology { epoch: topology.epoch, subtopologies: Some(parts.collect()) }
 }

@@ -249,7 +249,7 @@ mod tests {
         ((TopicKey::Name("logs".into()), PartitionIndex(partition)), wanted)
     }
 
-    fn opening(
+    fn session_request(
         id: i32,
         epoch: i32,
         wanted: Vec<(Key, PartitionRequest)>,
@@ -271,7 +271,7 @@ mod tests {
         match sessions.open(
             now,
             &ada(),
-            opening(0, EPOCH_INITIAL, vec![wanted(0, 5), wanted(1, 7)], vec![]),
+            session_request(0, EPOCH_INITIAL, vec![wanted(0, 5), wanted(1, 7)], vec![]),
         ) {
             Ok(SessionState::Created(id, session)) => (id, session),
             other => panic!("expected a new session, got {other:?}"),
@@ -300,7 +300,8 @@ mod tests {
     fn an_incremental_fetch_changes_adds_and_forgets_partitions() {
         let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
-        let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
+        let changes =
+            session_request(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
         let Ok(SessionState::Continued(_, session)) =
             sessions.open(Instant::default(), &ada(), changes)
         else {
@@ -317,14 +318,20 @@ mod tests {
         let (id, session) = create(&sessions, Instant::default());
         let ready = session.lock().ready();
         let seen = pass(&session, true).1.wakes;
-        let added =
-            sessions.open(Instant::default(), &ada(), opening(id, 1, vec![wanted(2, 0)], vec![]));
+        let added = sessions.open(
+            Instant::default(),
+            &ada(),
+            session_request(id, 1, vec![wanted(2, 0)], vec![]),
+        );
         added.expect("the session is known");
         assert!(ready.woken(seen).now_or_never().is_some());
 
         let seen = pass(&session, true).1.wakes;
-        let moved =
-            sessions.open(Instant::default(), &ada(), opening(id, 2, vec![wanted(2, 9)], vec![]));
+        let moved = sessions.open(
+            Instant::default(),
+            &ada(),
+            session_request(id, 2, vec![wanted(2, 9)], vec![]),
+        );
         moved.expect("the session is known");
         assert!(ready.woken(seen).now_or_never().is_none(), "no partition was added");
     }
@@ -335,7 +342,7 @@ mod tests {
         let (id, _) = create(&sessions, Instant::default());
         let open = |id, epoch| {
             sessions
-                .open(Instant::default(), &ada(), opening(id, epoch, vec![], vec![]))
+                .open(Instant::default(), &ada(), session_request(id, epoch, vec![], vec![]))
                 .map(|_| ())
         };
         assert_eq!(open(id + 1, 1), Err(ErrorCode::FetchSessionIdNotFound));
@@ -350,7 +357,7 @@ mod tests {
         let sessions = Sessions::new(Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let more = (0..=PARTITIONS_MAX as i32).map(|partition| wanted(partition, 0)).collect();
-        let grown = sessions.open(Instant::default(), &ada(), opening(id, 1, more, vec![]));
+        let grown = sessions.open(Instant::default(), &ada(), session_request(id, 1, more, vec![]));
         assert_eq!((grown.err(), sessions.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
     }
 
@@ -360,7 +367,7 @@ mod tests {
         let small_pool = memory_pool(100_000);
         let open = |id, epoch, count: i32| {
             let all = (0..count).map(|partition| wanted(partition, 0)).collect();
-            sessions.open(Instant::default(), &small_pool, opening(id, epoch, all, vec![]))
+            sessions.open(Instant::default(), &small_pool, session_request(id, epoch, all, vec![]))
         };
         assert!(matches!(open(0, EPOCH_INITIAL, 1000), Ok(SessionState::Sessionless(_))));
         let Ok(SessionState::Created(id, _)) = open(0, EPOCH_INITIAL, 1) else {
@@ -378,7 +385,9 @@ mod tests {
         sessions.evict_expired(Instant(IDLE_MAX));
         assert_eq!(sessions.len(), 1);
         assert!(
-            sessions.open(Instant(IDLE_MAX), &ada(), opening(recent, 1, vec![], vec![])).is_ok()
+            sessions
+                .open(Instant(IDLE_MAX), &ada(), session_request(recent, 1, vec![], vec![]))
+                .is_ok()
         );
     }
 
@@ -418,14 +427,17 @@ mod tests {
         assert_eq!(pass(&session, true).0, [wanted(0, 5)]);
     }
 
-    /// The long fetch of a follower took the high watermark of a partition that a later fetch had
-    /// added. The follower ignored it.
+    /// Regression: the response to a follower's parked fetch carried the high watermark of a
+    /// partition that a later fetch had added, and the follower ignored it.
     #[test]
     fn the_response_to_an_earlier_fetch_does_not_count_for_a_new_partition() {
         let sessions = Sessions::new(Random::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
-        let added =
-            sessions.open(Instant::default(), &ada(), opening(id, 1, vec![wanted(2, 0)], vec![]));
+        let added = sessions.open(
+            Instant::default(),
+            &ada(),
+            session_request(id, 1, vec![wanted(2, 0)], vec![]),
+        );
         added.expect("the session is known");
         let key = wanted(2, 0).0;
         let is_sent = |fetch: u64, high_watermark: i64| {
@@ -451,7 +463,8 @@ mod tests {
         };
         assert!(is_sent());
         let after = (key.clone(), PartitionRequest { leader_epoch: LeaderEpoch(1), ..before });
-        let named = sessions.open(Instant::default(), &ada(), opening(id, 1, vec![after], vec![]));
+        let named =
+            sessions.open(Instant::default(), &ada(), session_request(id, 1, vec![after], vec![]));
         named.expect("the session is known");
         assert!(is_sent());
     }

@@ -130,7 +130,7 @@ async fn search_remote_logs(
 }
 
 /// Decodes the timestamp of a request. Returns `None` for the offsets that only a tiered topic has.
-fn sought(
+fn offset_spec(
     timestamp: i64,
     isolation: Isolation,
     is_tiered: bool,
@@ -200,8 +200,10 @@ fn listed(
     let partition = hosted.lock()?;
     let leader = partition.leader_under(&broker.node.peers.lease.for_reads())?;
     leader.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
-    let Some(sought) = sought(wanted.timestamp, isolation, is_tiered)? else { return Ok(NOTHING) };
-    let listing = partition.list_offset(sought)?;
+    let Some(offset_spec) = offset_spec(wanted.timestamp, isolation, is_tiered)? else {
+        return Ok(NOTHING);
+    };
+    let listing = partition.list_offset(offset_spec)?;
     let has_remote_only_records = partition.has_remote_only_records();
     drop(partition);
     let (search, below) = match listing {

@@ -14,7 +14,8 @@ use crate::scheduling::{DecompressionLimits, MemoryPool};
 /// The size of a response to a tenant without headroom. A larger first batch needs a permit.
 const SCARCE_BYTES_MAX: usize = 128 << 10;
 
-/// That size once such responses have added up too. Every connection has headroom for it.
+/// That size once the tenant has used up its limit for such small responses too. Every connection
+/// has headroom for it.
 const EXHAUSTED_BYTES_MAX: usize = 4 << 10;
 
 /// The interval at which abandoned fetch sessions are ended.

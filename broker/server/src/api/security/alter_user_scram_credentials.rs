@@ -90,9 +90,9 @@ fn by_user(
     let mut users: BTreeMap<String, Result<Changes, ApiError>> = BTreeMap::new();
     for (name, mechanism, credential) in deletions.chain(upsertions) {
         let changes = users.entry(name.to_string()).or_insert_with(|| Ok(Vec::new()));
-        if let Ok(held) = changes {
-            match change(name, mechanism, credential, held) {
-                Ok(change) => held.push(change),
+        if let Ok(accepted) = changes {
+            match change(name, mechanism, credential, accepted) {
+                Ok(change) => accepted.push(change),
                 Err(refusal) => *changes = Err(refusal),
             }
         }

@@ -78,7 +78,7 @@ pub(in crate::api) fn log_in(
     let known_user = claimed.1.filter(|user| peer.login.knows_user(user, image.users()));
     let is_configured_user = known_user.is_some_and(|user| peer.login.has_configured_user(user));
     let (answer, delay) = broker.access.logins.attempt(claimed, context.now.instant, || {
-        // Each handover may start a thread, so a flood of quick logins must cause none.
+        // Each `block_in_place` may start a thread, so a flood of quick logins must not call it.
         let is_slow = peer.login.is_slow(token);
         broker
             .node

@@ -26,7 +26,7 @@ impl Api for SaslHandshakeRequest {
         let code = chosen.err().unwrap_or(ErrorCode::None);
         if code == ErrorCode::UnsupportedSaslMechanism {
             let reason = "its SASL mechanism is not enabled";
-            call.peer.record_locked_out(call.broker, call.client_id(), code, reason);
+            call.peer.record_refused_login(call.broker, call.client_id(), code, reason);
         }
         let mechanisms = if code == ErrorCode::IllegalSaslState { Vec::new() } else { mechanisms };
         let response = SaslHandshakeResponse::default().with_error_code(code.code());

@@ -88,7 +88,11 @@ pub(super) fn share_group(
 
 /// Removes the members of a group if they would reveal topics that the client may not see.
 fn redact(permissions: &Permissions, group: &mut DescribedGroup) {
-    permissions.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
+    permissions.mask_operations(
+        &mut group.authorized_operations,
+        ResourceType::Group,
+        &group.group_id,
+    );
     let may_see = |member: &Member| {
         let assigned = member.assignment.topic_partitions.iter().map(|topic| &topic.topic_name);
         let mut topics = member.subscribed_topic_names.iter().chain(assigned);
@@ -134,7 +138,7 @@ fn described(group: &ShareGroup, image: &Image) -> DescribedGroup {
             .target_epoch
             .as_ref()
             .filter(|_| !group.members.is_empty())
-            .map_or(group.epoch(), |share| share.assignment_epoch),
+            .map_or(group.epoch(), |target| target.assignment_epoch),
         assignor_name: wire("simple"),
         members: members.collect(),
         ..DescribedGroup::default()

@@ -23,8 +23,8 @@ use crate::queues::sessions::{PartitionKey, Session};
 pub(super) const OPEN: i32 = 0;
 pub(super) const CLOSE: i32 = -1;
 
-/// The number of write timeouts for which a response waits for the share coordinator. They are
-/// enough for it to move.
+/// The number of write timeouts for which a response waits for the share coordinator. That is
+/// enough for a failover of the coordinator.
 const WRITE_TIMEOUTS_MAX: u32 = 3;
 
 /// A request within a session.

@@ -85,10 +85,10 @@ impl Api for DeleteTopicsRequest {
                 )
                 .map(|()| topic.clone())
             });
-            let is_kept = broker.config().topics.topic_delete_delay_ms > 0;
+            let uses_trash = broker.config().topics.topic_delete_delay_ms > 0;
             let admitted = admitted.collect();
             let at = broker.date();
-            let outcomes = if is_kept {
+            let outcomes = if uses_trash {
                 let by = Arc::clone(&principal);
                 decide(&broker, admitted, |topics| controller::TrashTopics { topics, at, by }).await
             } else {

@@ -38,7 +38,7 @@ impl Api for DescribeTopicPartitionsRequest {
             }
             for topic in &mut response.topics {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
-                permissions.narrow(
+                permissions.mask_operations(
                     &mut topic.topic_authorized_operations,
                     ResourceType::Topic,
                     name,

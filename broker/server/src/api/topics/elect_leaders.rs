@@ -61,7 +61,7 @@ impl Api for ElectLeadersRequest {
             return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &message));
         }
         let asks_for_all = request.topic_partitions.is_none();
-        let whole = request.clone();
+        let original_request = request.clone();
         let partitions = request.topic_partitions.map(|topics| {
             let named = topics.into_iter().flat_map(|topic| {
                 let name = topic.topic.to_string();
@@ -80,7 +80,9 @@ impl Api for ElectLeadersRequest {
             };
             match elected {
                 Ok(elections) => Stage::Ready(to_response(elections, asks_for_all)),
-                Err(error) => whole.refuse(&Rejection::new(version, error.code(), &error)),
+                Err(error) => {
+                    original_request.refuse(&Rejection::new(version, error.code(), &error))
+                }
             }
         }))
     }

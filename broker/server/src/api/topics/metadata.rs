@@ -65,7 +65,7 @@ impl Api for MetadataRequest {
     }
 
     fn authorize(&mut self, authorization: &mut Authorization<'_, Self>) -> Result<(), Denial> {
-        if has_early_ids(self, authorization.version) {
+        if has_unsupported_ids(self, authorization.version) {
             // The handler refuses the whole request.
             return Ok(());
         }
@@ -92,13 +92,13 @@ impl Api for MetadataRequest {
                 .topics
                 .retain(|topic| !are_all_denied && (!lists_all || may_see(name(&topic.name))));
             for topic in &mut response.topics {
-                permissions.narrow(
+                permissions.mask_operations(
                     &mut topic.topic_authorized_operations,
                     ResourceType::Topic,
                     name(&topic.name),
                 );
             }
-            permissions.narrow(
+            permissions.mask_operations(
                 &mut response.cluster_authorized_operations,
                 ResourceType::Cluster,
                 CLUSTER_NAME,
@@ -123,7 +123,7 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
     let version = call.version();
     let mut requested = requested(&request, version);
     let image = call.broker.image();
-    if has_early_ids(&request, version) {
+    if has_unsupported_ids(&request, version) {
         return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &""));
     }
     let may_create =
@@ -185,7 +185,8 @@ fn wants_creation(request: &MetadataRequest, version: i16) -> bool {
 }
 
 /// Records the missing topics for the health report, because a producer sends no records until it
-/// knows a leader. A tool that only looks for a topic has neither written it nor `wants_creation`.
+/// knows a leader. A tool that only checks whether a topic exists is not recorded: it has not
+/// written to the topic, and does not ask for its creation.
 fn record_missing(
     broker: &Broker,
     activity: &Activity,
@@ -230,7 +231,7 @@ fn named(request: &MetadataRequest, version: i16) -> Option<&Vec<MetadataRequest
 }
 
 /// Returns whether the request names a topic by its id, although its version does not allow that.
-fn has_early_ids(request: &MetadataRequest, version: i16) -> bool {
+fn has_unsupported_ids(request: &MetadataRequest, version: i16) -> bool {
     let is_id = |topic: &MetadataRequestTopic| topic.name.is_none() || !topic.topic_id.is_nil();
     version < IDS_SINCE && request.topics.iter().flatten().any(is_id)
 }
@@ -335,10 +336,14 @@ fn redirect_clients(redirect: &Redirect, image: &Image, response: &mut MetadataR
     }
 }
 
-/// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise
+/// Returns the live brokers and the brokers in `recently_failed`, with the addresses that they advertise
 /// on the client's listener.
-fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataResponseBroker> {
-    let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
+fn brokers(
+    image: &Image,
+    listener: &str,
+    recently_failed: &[NodeId],
+) -> Vec<MetadataResponseBroker> {
+    let is_listed = |id: NodeId| image.brokers().is_active(id) || recently_failed.contains(&id);
     let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));
     let reachable = listed.filter_map(|broker| Some((broker, broker.endpoint(listener)?)));
     let brokers = reachable.map(|(broker, endpoint)| {

@@ -15,7 +15,7 @@ use crate::logs::hosted::HostedPartition;
 use crate::logs::remote::upload::check_chunk;
 
 /// The number of remote segments that each partition may fill with pending batches.
-const OWN_REMOTE_SEGMENTS: u64 = 2;
+const REMOTE_SEGMENTS_PER_PARTITION: u64 = 2;
 
 /// The size of the pending batches beyond those remote segments, for all partitions together.
 const SHARED_BYTES: u64 = 1 << 30;
@@ -125,7 +125,7 @@ pub(super) fn drop_behind<T>(
     all.sort_by_cached_key(&bytes);
     let mut excess = 0;
     all.retain(|one| {
-        excess += bytes(one).saturating_sub(OWN_REMOTE_SEGMENTS * remote_segment_bytes);
+        excess += bytes(one).saturating_sub(REMOTE_SEGMENTS_PER_PARTITION * remote_segment_bytes);
         excess <= SHARED_BYTES
     });
 }

@@ -48,14 +48,14 @@ const TINY_CHUNKS: u64 = 30;
 static CLOCK_ERROR: AtomicI64 = AtomicI64::new(0);
 
 #[derive(Debug, Default)]
-struct Memory {
+struct MemoryStore {
     objects: Mutex<BTreeMap<String, Bytes>>,
     requests: Mutex<Vec<&'static str>>,
     /// If true, every other request fails.
     is_flaky: bool,
 }
 
-impl Memory {
+impl MemoryStore {
     fn answer<T: Send + 'static>(
         &self,
         request: &'static str,
@@ -72,7 +72,7 @@ impl Memory {
     }
 }
 
-impl Store for Memory {
+impl Store for MemoryStore {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BoxFuture<'a, Result<(), StoreError>> {
         self.answer("put", |objects| drop(objects.insert(key.into(), parts.concat().into())))
     }
@@ -145,7 +145,7 @@ fn joined(batches: &[RecordBatch]) -> (Vec<u8>, Range<Offset>) {
 
 /// A backup of one topic, and a node that restores it.
 struct Setup {
-    store: Arc<Memory>,
+    store: Arc<MemoryStore>,
     backup: Backup,
     request: Request,
     overrides: Vec<&'static str>,
@@ -277,8 +277,7 @@ impl Setup {
     }
 }
 
-/// Returns a backup with history in the store, a compacted log, an empty one, and open
-/// transactions.
+/// Returns a backup with remote-only records, a compacted log, an empty one, and open transactions.
 fn varied() -> Setup {
     let mut setup = Setup::new(&[10..14, 30..32, 77..77]);
     setup.add_remote_segment(0, &[transactional(8, 1), transactional(9, 2)], false);
@@ -362,7 +361,7 @@ async fn a_node_gets_incremental_segments_and_compacted_logs_and_aborts_open_tra
     let mut setup = varied();
     let disk = MemDisk::new();
     let objects = Mutex::new(setup.store.objects.lock().clone());
-    setup.store = Arc::new(Memory { objects, is_flaky: true, ..Memory::default() });
+    setup.store = Arc::new(MemoryStore { objects, is_flaky: true, ..MemoryStore::default() });
     setup.chunk_bytes = CHUNK_BYTES;
     let outcome = setup.restore(&disk).await.expect("it is restored");
     assert_eq!((outcome.partitions, outcome.aborted_transactions), (3, 2));

@@ -95,8 +95,8 @@ struct CopyState {
     writer: Option<LogWriter>,
     /// The gaps that damage has caused so far.
     damage: Vec<Gap>,
-    /// True after damage: until the end of the extent if the plan skips gaps, and otherwise for
-    /// good.
+    /// True after damage: until the end of the extent if the plan skips gaps, and otherwise until
+    /// the end of the log.
     is_skipping: bool,
 }
 

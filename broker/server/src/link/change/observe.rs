@@ -19,7 +19,7 @@ use super::groups::{active_groups, transactions};
 const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 
 /// The protocol types of the groups that read topics, unlike those of Kafka Connect or a registry.
-const READING: [&str; 3] = ["consumer", "share", "streams"];
+const CONSUMING_PROTOCOL_TYPES: [&str; 3] = ["consumer", "share", "streams"];
 
 impl ChangeContext {
     /// Observes the clients, then the logs at the source, then the logs here. A transaction that
@@ -151,7 +151,7 @@ impl ChangeContext {
         let mut assigned = group.members.iter().flat_map(|member| &member.assignment).peekable();
         // A group shows no assignment while it rebalances.
         if assigned.peek().is_none() {
-            return READING.contains(&group.protocol_type.as_str());
+            return CONSUMING_PROTOCOL_TYPES.contains(&group.protocol_type.as_str());
         }
         assigned.any(|partition| self.has_topic(&partition.topic))
     }

@@ -16,7 +16,7 @@ use super::{Copier, PositionedPartition};
 impl Copier {
     /// Asks the source where the epoch of each partition's last record ends (KIP-320).
     pub(super) async fn align(&mut self, partitions: &[PositionedPartition]) {
-        let mut questions = BTreeMap::new();
+        let mut epoch_queries = BTreeMap::new();
         let mut pending = BTreeMap::new();
         for positioned in partitions {
             let (assigned, position) = positioned;
@@ -31,11 +31,11 @@ impl Copier {
                 );
                 self.fail(assigned.hosted.key(), problem);
             } else {
-                questions.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
+                epoch_queries.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
                 pending.insert(assigned.hosted.id.clone(), positioned);
             }
         }
-        let answers = epoch_ends(&self.cluster, &questions).await;
+        let answers = epoch_ends(&self.cluster, &epoch_queries).await;
         for (partition, answer) in answers {
             let Some(positioned) = pending.remove(&partition) else { continue };
             match answer {

@@ -157,11 +157,12 @@ impl Copier {
                 .observe(hosted)
                 .and_then(|partition| partition.copy_position());
             let Some(position) = position else { continue };
-            let others =
+            let other_epoch =
                 state.seen_epoch.max(position.is_truncated.then_some(position.leader_epoch));
-            let above = assigned.source_epoch.max(others.unwrap_or(LeaderEpoch::NONE));
-            if position.leader_epoch <= above {
-                plan.to_raise.push((key, above));
+            let epoch_to_exceed =
+                assigned.source_epoch.max(other_epoch.unwrap_or(LeaderEpoch::NONE));
+            if position.leader_epoch <= epoch_to_exceed {
+                plan.to_raise.push((key, epoch_to_exceed));
             } else if state.aligned == Some((position.leader_epoch, assigned.source_epoch)) {
                 plan.to_fetch.push((assigned.clone(), position));
             } else {

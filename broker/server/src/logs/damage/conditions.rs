@@ -35,7 +35,7 @@ impl Partitions {
         match unverified_reason {
             Some(_) => self.events.verification_began.notify_one(),
             None if before.is_some() => {
-                self.events.trusted.lock().push(hosted.id.clone());
+                self.events.verified.lock().push(hosted.id.clone());
                 self.events.verification_ended.notify_one();
             }
             None => {}

@@ -1,4 +1,4 @@
-//! Checks the records that fetches read, so that damage is repaired when a reader meets it, and not
+//! Checks the records that fetches read, so that damage is repaired when a read detects it, and not
 //! only by the scrubber's next pass.
 //!
 //! Fetches normally do not touch the records. Every read is checked for a gap at its start, but
@@ -58,7 +58,7 @@ impl ReadChecks {
         (from, records): (Offset, &Bytes),
         is_compacted: bool,
     ) -> bool {
-        let is_thorough = match *hosted.verification.lock() {
+        let verifies_checksums = match *hosted.verification.lock() {
             ReadVerification::Off => return true,
             ReadVerification::All => true,
             ReadVerification::Sample => self.try_consume_budget(records.len()),
@@ -69,7 +69,8 @@ impl ReadChecks {
         // The offset before a gap that precedes the last batch.
         let mut last_gap = None;
         let mut are_intact = true;
-        for batch in batches(records.clone()).take(if is_thorough { usize::MAX } else { 1 }) {
+        for batch in batches(records.clone()).take(if verifies_checksums { usize::MAX } else { 1 })
+        {
             let Ok(batch) = batch else {
                 are_intact = false;
                 break;
@@ -82,7 +83,7 @@ impl ReadChecks {
             let overlaps = !is_first && header.base_offset < next;
             let follows =
                 (is_compacted || !has_gap) && !overlaps && header.partition_leader_epoch >= epoch;
-            if !follows || (is_thorough && batch.verify_crc().is_err()) {
+            if !follows || (verifies_checksums && batch.verify_crc().is_err()) {
                 are_intact = false;
                 break;
             }
@@ -101,7 +102,7 @@ impl ReadChecks {
         let passes = are_intact
             && last_gap.is_none_or(fits)
             && size > 0
-            && (!is_thorough || size == records.len());
+            && (!verifies_checksums || size == records.len());
         if !passes {
             self.request_inspection(hosted, Some(from));
         }

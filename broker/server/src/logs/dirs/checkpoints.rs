@@ -36,7 +36,7 @@ pub(super) struct Checkpoints {
     /// Their offsets, or those about to be written. Only the holder of a [`CheckpointGuard`]
     /// changes and writes them. This mutex is never held during a disk write, because other threads
     /// lock it while they hold a partition's lock.
-    points: Mutex<CheckpointOffsets>,
+    checkpoint_offsets: Mutex<CheckpointOffsets>,
     /// Their files, in [`ORDER`]. Only the holder of `write_lock` uses them.
     files: Mutex<[CheckpointFile; 4]>,
     /// True if the next checkpoint must include every log, and replace the files.
@@ -59,8 +59,8 @@ impl Checkpoints {
                 Offsets::new()
             })
         };
-        let mut points = CheckpointOffsets::new(Checkpoint::ALL.map(read));
-        let starts = points.of(Checkpoint::LogStart);
+        let mut checkpoint_offsets = CheckpointOffsets::new(Checkpoint::ALL.map(read));
+        let starts = checkpoint_offsets.of(Checkpoint::LogStart);
         let are_starts_intact = start_checksum::matches(dir.disk(), dir.path(), starts);
         if are_starts_intact == Some(false) {
             let file = dir.path().join(Checkpoint::LogStart.file_name());
@@ -74,14 +74,14 @@ impl Checkpoints {
         let small_max = if platform.workers.are_simulated() { 1 } else { SMALL_MAX };
         let mut files = ORDER.map(|checkpoint| CheckpointFile::open(dir, checkpoint, small_max));
         for file in &mut files {
-            points.is_used |= file.is_outdated();
+            checkpoint_offsets.is_used |= file.is_outdated();
             if file.checkpoint() == Checkpoint::LogStart && are_starts_intact != Some(true) {
                 file.outdate();
             }
         }
         Self {
             write_lock: Mutex::new(()),
-            points: Mutex::new(points),
+            checkpoint_offsets: Mutex::new(checkpoint_offsets),
             files: Mutex::new(files),
             wants_full_checkpoint: AtomicBool::new(true),
             is_failing: AtomicBool::new(false),
@@ -103,7 +103,7 @@ impl CheckpointGuard<'_> {
     /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before
     /// the next append, or new records would count as durable.
     pub(crate) fn lower(&self, id: &TopicPartition, end: Offset) -> io::Result<()> {
-        self.dir.points().lower(id, end);
+        self.dir.checkpoint_offsets().lower(id, end);
         self.save()
     }
 
@@ -114,15 +114,15 @@ impl CheckpointGuard<'_> {
         id: &TopicPartition,
         offsets: &engine::partition::Offsets,
     ) -> io::Result<()> {
-        let cleaner_point = source.dir.points().get(Checkpoint::Cleaner, id);
-        self.dir.points().set(Checkpoint::Cleaner, id, cleaner_point);
+        let cleaner_point = source.dir.checkpoint_offsets().get(Checkpoint::Cleaner, id);
+        self.dir.checkpoint_offsets().set(Checkpoint::Cleaner, id, cleaner_point);
         self.record(id, offsets);
         self.save()
     }
 
     /// Adds a log that is about to leave the trash.
     pub(super) fn restore(&self, id: &TopicPartition, log: &TrashedLog) -> io::Result<()> {
-        self.dir.points().restore(id, log);
+        self.dir.checkpoint_offsets().restore(id, log);
         self.save()
     }
 
@@ -134,12 +134,12 @@ impl CheckpointGuard<'_> {
 
     /// Removes a log with the next save.
     pub(crate) fn record_gone(&self, id: &TopicPartition) {
-        self.dir.points().forget(id);
+        self.dir.checkpoint_offsets().forget(id);
     }
 
     /// Records the offsets of a log for the next save.
     pub(crate) fn record(&self, id: &TopicPartition, offsets: &engine::partition::Offsets) {
-        self.dir.points().record(id, offsets);
+        self.dir.checkpoint_offsets().record(id, offsets);
     }
 
     /// Returns whether [`Self::begin_full_checkpoint`] is due.
@@ -148,9 +148,9 @@ impl CheckpointGuard<'_> {
     }
 
     /// Removes all logs except the `kept` ones, and makes the next save replace the files. The
-    /// cleaner's may not be needed at all.
+    /// cleaner's file is exempt, because it may not be needed at all.
     pub(crate) fn begin_full_checkpoint(&self, kept: &BTreeSet<TopicPartition>) {
-        self.dir.points().keep_only(kept);
+        self.dir.checkpoint_offsets().keep_only(kept);
         let mut files = self.dir.checkpoints.files.lock();
         for file in files.iter_mut() {
             if file.checkpoint() != Checkpoint::Cleaner {
@@ -174,14 +174,16 @@ impl CheckpointGuard<'_> {
 
     /// Writes the changes, including those that an earlier call has failed to write.
     pub(crate) fn save(&self) -> io::Result<()> {
-        if !self.dir.points().is_used {
+        if !self.dir.checkpoint_offsets().is_used {
             return Ok(());
         }
         let mut files = self.dir.checkpoints.files.lock();
         for file in files.iter_mut() {
             let checkpoint = file.checkpoint();
-            let changes = self.dir.points().take_changes(checkpoint);
-            file.save(&self.dir.store, &changes, || self.dir.points().of(checkpoint).clone())?;
+            let changes = self.dir.checkpoint_offsets().take_changes(checkpoint);
+            file.save(&self.dir.store, &changes, || {
+                self.dir.checkpoint_offsets().of(checkpoint).clone()
+            })?;
         }
         Ok(())
     }
@@ -216,33 +218,33 @@ impl LogDir {
 
     /// Returns the high watermark of a partition, as of the last checkpoint.
     pub(crate) fn high_watermark(&self, id: &TopicPartition) -> Offset {
-        self.points().get(Checkpoint::HighWatermark, id).unwrap_or(Offset::ZERO)
+        self.checkpoint_offsets().get(Checkpoint::HighWatermark, id).unwrap_or(Offset::ZERO)
     }
 
     /// Returns whether the checkpoints list a partition.
     pub(crate) fn lists(&self, id: &TopicPartition) -> bool {
-        self.points().get(Checkpoint::RecoveryPoint, id).is_some()
+        self.checkpoint_offsets().get(Checkpoint::RecoveryPoint, id).is_some()
     }
 
     /// Adds hosted logs to the checkpoint of recovery points. Blocks.
     pub(crate) fn list(&self, partitions: &[&TopicPartition]) -> io::Result<()> {
         let guard = self.lock_checkpoints();
         for partition in partitions.iter().filter(|partition| !self.lists(partition)) {
-            self.points().set(Checkpoint::RecoveryPoint, partition, Some(Offset::ZERO));
+            self.checkpoint_offsets().set(Checkpoint::RecoveryPoint, partition, Some(Offset::ZERO));
         }
         guard.save()
     }
 
     /// Returns the offset up to which a log is clean, as far as it is known.
     pub(crate) fn cleaner_point(&self, id: &TopicPartition) -> Offset {
-        self.points().get(Checkpoint::Cleaner, id).unwrap_or(Offset::ZERO)
+        self.checkpoint_offsets().get(Checkpoint::Cleaner, id).unwrap_or(Offset::ZERO)
     }
 
     /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the
     /// point cannot apply to a later log with the same name. The point becomes durable with the
     /// next call to [`Self::write_cleaner_points`].
     pub(crate) fn record_cleaner_point(&self, id: &TopicPartition, point: Offset) {
-        self.points().set(Checkpoint::Cleaner, id, Some(point));
+        self.checkpoint_offsets().set(Checkpoint::Cleaner, id, Some(point));
     }
 
     /// Writes the cleaner's checkpoint.
@@ -250,8 +252,8 @@ impl LogDir {
         self.lock_checkpoints().save()
     }
 
-    pub(super) fn points(&self) -> MutexGuard<'_, CheckpointOffsets> {
-        self.checkpoints.points.lock()
+    pub(super) fn checkpoint_offsets(&self) -> MutexGuard<'_, CheckpointOffsets> {
+        self.checkpoints.checkpoint_offsets.lock()
     }
 }
 

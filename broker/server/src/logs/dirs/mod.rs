@@ -240,7 +240,8 @@ impl LogDirs {
         now: TimestampMs,
     ) -> Result<Log, OpenError> {
         let dir = &self[found.log_dir];
-        let offset = |kind| dir.points().get(kind, &found.partition).unwrap_or(Offset::ZERO);
+        let offset =
+            |kind| dir.checkpoint_offsets().get(kind, &found.partition).unwrap_or(Offset::ZERO);
         let opening = OpenContext {
             topic_id: None,
             clean_shutdown: dir.store.last_shutdown().is_clean(),

@@ -45,8 +45,8 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
 /// Returns when the move has ended or was cancelled. After an error, the move is still pending.
 async fn execute(partitions: &Arc<Partitions>, pending: &Arc<PendingMove>) -> io::Result<()> {
     let is_pending = || partitions.moves.is_pending(pending);
-    // A compaction would rewrite segments that are already copied. A move that begins during a
-    // pause does not hold it up yet.
+    // A compaction would rewrite segments that are already copied. While moves are paused, a new
+    // move leaves the compaction running.
     let _pause = loop {
         if rate(partitions).is_some()
             && let Some(pause) = partitions.compactions.pause(&pending.hosted)

@@ -23,7 +23,7 @@ const PROBE_FILE: &str = ".pulse";
 const WAKE_INTERVAL: Duration = Duration::from_millis(500);
 /// The same interval with several log dirs. Requests for the healthy ones may wait this long when a
 /// disk begins to hang.
-const WAKE_INTERVAL_OF_SEVERAL: Duration = Duration::from_millis(100);
+const WAKE_INTERVAL_WITH_SEVERAL_DIRS: Duration = Duration::from_millis(100);
 
 /// Runs until the log dir fails.
 pub(in crate::logs) async fn run(partitions: Arc<Partitions>, log_dir: LogDirId) {
@@ -62,7 +62,8 @@ pub(crate) fn start_watchdog(partitions: &Partitions, tasks: &Tasks) -> io::Resu
     }
     let monitors = Arc::downgrade(&partitions.dirs.monitors());
     let network = Handle::current();
-    let interval = if partitions.dirs.len() > 1 { WAKE_INTERVAL_OF_SEVERAL } else { WAKE_INTERVAL };
+    let interval =
+        if partitions.dirs.len() > 1 { WAKE_INTERVAL_WITH_SEVERAL_DIRS } else { WAKE_INTERVAL };
     let watch = async move {
         while let Some(all) = monitors.upgrade() {
             for monitor in all.iter() {

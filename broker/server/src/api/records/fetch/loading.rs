@@ -41,7 +41,7 @@ impl FetchContext {
         repeated
     }
 
-    /// Takes the records if they are in the page cache, and otherwise leaves them to
+    /// Loads the records if they are in the page cache, and otherwise leaves them to
     /// [`Self::load_cold`].
     pub(super) fn load_resident(
         &self,

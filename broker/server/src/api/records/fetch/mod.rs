@@ -317,7 +317,7 @@ impl FetchContext {
             followers_serve,
             rack_peers: self.rack_peers.clone(),
             lease: self.lease.clone(),
-            permissions: self.readable.basis(),
+            permissions: self.readable.decision_inputs(),
             links: has_links.then(|| image.links().clone()),
         }
     }
@@ -453,8 +453,8 @@ impl FetchContext {
             return None;
         }
         let config = topics.by_id(hosted.topic_id)?.config();
-        let these = &config.leader_replication_throttled_replicas;
-        these.has(hosted.id.partition, self.broker.node.id).then_some(follower)
+        let throttled_replicas = &config.leader_replication_throttled_replicas;
+        throttled_replicas.has(hosted.id.partition, self.broker.node.id).then_some(follower)
     }
 
     /// Fetches for a throttled follower. The follower gets no records while the throttle rate is

@@ -39,8 +39,8 @@ impl Readable {
 
     /// Returns the state that the checks depend on. While it stays the same, a session need not
     /// check its idle topics again.
-    pub(super) fn basis(&self) -> Option<(Acls, IpAddr)> {
-        self.permissions.as_ref()?.basis()
+    pub(super) fn decision_inputs(&self) -> Option<(Acls, IpAddr)> {
+        self.permissions.as_ref()?.decision_inputs()
     }
 
     /// Returns whether the client has lost the permission for a topic since its request arrived.

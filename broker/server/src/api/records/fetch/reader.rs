@@ -57,10 +57,10 @@ pub(super) fn rack_peers(
         return Vec::new();
     }
     let image = broker.image();
-    let is_near = |candidate: &&Arc<metadata::Broker>| {
+    let is_in_rack = |candidate: &&Arc<metadata::Broker>| {
         candidate.rack.as_deref() == Some(request.rack_id.as_str()) && !candidate.fenced
     };
     let rack_peers: Vec<NodeId> =
-        image.brokers().iter().filter(is_near).map(|peer| peer.id).collect();
+        image.brokers().iter().filter(is_in_rack).map(|peer| peer.id).collect();
     if rack_peers.contains(&broker.node.id) { Vec::new() } else { rack_peers }
 }

@@ -15,7 +15,7 @@ use crate::logs::remote::cache::NotRead;
 use crate::telemetry::choices::MemoryCategory;
 
 impl FetchContext {
-    /// Takes the records if the cache has them. A failure does not end the wait of the fetch, or
+    /// Loads the records if the cache has them. A failure does not end the wait of the fetch, or
     /// its client would retry in a loop.
     pub(super) fn load_remote(
         &self,

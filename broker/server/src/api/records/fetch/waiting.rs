@@ -42,7 +42,8 @@ impl FetchContext {
         let is_woken = match ready {
             Some(ready) => {
                 let woken = timeout_at(until, ready.woken(attempt.pass.wakes)).await;
-                // A timeout prefers a wake, so constant wakes would hide the deadline.
+                // `timeout_at` polls the future before the timer, so constant wake-ups would keep
+                // the fetch waiting beyond its deadline.
                 woken.is_ok() && Instant::now() < deadline
             }
             None => {

@@ -58,14 +58,14 @@ impl PendingAck {
             Err(code) => return Some(Err(code)),
         };
         // This error applies only if replicas still lack the records.
-        let late = if partition.has_lost_lease(lease) {
+        let replication_error = if partition.has_lost_lease(lease) {
             Some(ErrorCode::NotLeaderOrFollower)
         } else if has_timed_out {
             Some(ErrorCode::RequestTimedOut)
         } else {
             None
         };
-        partition.produce_result(&self.awaited, late, now)
+        partition.produce_result(&self.awaited, replication_error, now)
     }
 
     fn has_lost_lease(&self, lease: &Lease) -> bool {

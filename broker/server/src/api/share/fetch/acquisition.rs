@@ -37,7 +37,7 @@ use crate::telemetry::choices::MemoryCategory;
 const LOAD_WAIT: Duration = Duration::from_secs(1);
 /// The time for which a response with nothing but errors is delayed, because clients retry at once.
 const ERROR_DELAY: Duration = Duration::from_millis(50);
-/// The least that is read if records wait, and the wanted ones may be far apart.
+/// The minimum size of a read if records may be delayed, so that the available ones are far apart.
 const SCATTERED_BYTES_MIN: usize = 256 << 10;
 
 /// The offset at which a window wants a fetch to read, and the settings of its group.
@@ -51,21 +51,23 @@ struct ReadPosition {
 }
 
 impl ReadPosition {
-    /// Plans a read of somewhat more than `records`, which ends before a long run of finished ones.
+    /// Plans a read of somewhat more than `records`, which ends before a long range of finished
+    /// ones.
     fn new(state: &State, from: i64, records: i64) -> Option<Self> {
         let window = state.window.as_ref()?;
         let settings = Arc::clone(&state.settings);
         let mut read_position =
             Self { from, settings, bytes: 0, decode_from: window.needs_records_from() };
-        let least =
+        let span_min =
             if read_position.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
-        let span = (records.min(read_position.settings.locks_max.into()) * 3 / 2).max(least as i64);
+        let span =
+            (records.min(read_position.settings.locks_max.into()) * 3 / 2).max(span_min as i64);
         let span = window.unfinished_end(from..from.saturating_add(span)) - from;
         read_position.bytes = state.record_bytes.saturating_mul(span as usize);
         Some(read_position)
     }
 
-    /// Returns whether records may wait, so that the wanted ones lie among others.
+    /// Returns whether records may be held back, so that the available ones are not contiguous.
     fn is_scattered(&self) -> bool {
         self.decode_from.is_some() || !self.settings.backoff.is_zero()
     }
@@ -363,7 +365,8 @@ impl Acquisition {
             )
             .await;
             let count = acquired[0].count;
-            let is_alone = share.with_window(|window| window.is_last_delivery(count)) == Some(true);
+            let is_final_delivery =
+                share.with_window(|window| window.is_last_delivery(count)) == Some(true);
             self.bytes_left = self.bytes_left.saturating_sub(bytes.len());
             let attachment = Arc::clone(&queue_slot.attachment);
             let round_trip = queue_slot.round_trip;
@@ -372,7 +375,8 @@ impl Acquisition {
             let may_wait = self.memory.bytes() < self.bytes_min;
             let bytes = if may_wait { bytes::Bytes::copy_from_slice(&bytes) } else { bytes };
             let delivery = Delivery { attachment, round_trip, acquired, bytes };
-            self.demand.records -= if is_alone { self.demand.records } else { delivery.records() };
+            self.demand.records -=
+                if is_final_delivery { self.demand.records } else { delivery.records() };
             self.demand.has_others = true;
             self.deliveries.insert(partition_key, Ok(delivery));
         }
@@ -398,11 +402,11 @@ impl Acquisition {
     ) -> Result<Option<Chunk>, ErrorCode> {
         let isolation = isolation(&read_position.settings);
         let wanted = read_position.bytes.max(2 * self.bytes_min);
-        let partition_key = (&share.hosted, Offset(read_position.from));
+        let position = (&share.hosted, Offset(read_position.from));
         let bytes_max = wanted.min(self.bytes_left);
         let partitions = &self.broker.partitions;
         let tenant = &self.quota_owner.tenant;
-        let read = reads::try_read(partitions, tenant, partition_key, bytes_max, isolation).await;
+        let read = reads::try_read(partitions, tenant, position, bytes_max, isolation).await;
         let chunk = match read {
             Ok(chunk) => chunk,
             Err(NotRead::Failed(code)) => return Err(code),
@@ -412,11 +416,12 @@ impl Acquisition {
             }
         };
         let Some(end) = chunk.end() else { return Ok(None) };
-        let is_short =
+        let is_below_min_bytes =
             chunk.bytes.len() < self.bytes_min && end >= offsets.visible(isolation) && !is_last;
         // Only the first partition of a response may exceed the limit.
-        let is_long = chunk.bytes.len() > self.bytes_left && !self.deliveries.is_empty();
-        Ok((end.get() > read_position.from && !is_short && !is_long).then_some(chunk))
+        let exceeds_limit = chunk.bytes.len() > self.bytes_left && !self.deliveries.is_empty();
+        Ok((end.get() > read_position.from && !is_below_min_bytes && !exceeds_limit)
+            .then_some(chunk))
     }
 
     /// Passes the batches to the window. If it only skips or indexes them, the fetch makes another

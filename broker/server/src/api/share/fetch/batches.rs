@@ -82,7 +82,9 @@ pub(super) async fn describe(
     let source = Arc::clone(share);
     let decode = move || {
         let name = Some(settings.time_header.as_bytes()).filter(|name| !name.is_empty());
-        add_records(&batches, described, from, name, |record| facts(&source, &settings, record))
+        add_records(&batches, described, from, name, |record| {
+            record_metadata(&source, &settings, record)
+        })
     };
     quota_owner.run(&broker.records.decompressions, decode).await.map_err(|offset| {
         broker.partitions.read_checks.force_inspection(&share.hosted, Some(offset));
@@ -97,7 +99,7 @@ fn add_records(
     described: Vec<Batch>,
     from: i64,
     header: Option<&[u8]>,
-    facts: impl Fn(Preview<'_>) -> RecordMetadata,
+    record_metadata: impl Fn(Preview<'_>) -> RecordMetadata,
 ) -> Result<Vec<Batch>, Offset> {
     let mut decoded = Vec::new();
     let mut left = RECORDS_MAX;
@@ -112,7 +114,7 @@ fn add_records(
             let on_record = |record: Preview<'_>| match record.offset.get() {
                 offset if offset < from => {}
                 offset if records.len() == left => *end = offset.min(*end),
-                _ => records.push(facts(record)),
+                _ => records.push(record_metadata(record)),
             };
             batch.preview(header, on_record).map_err(|_| batch.header().base_offset)?;
             left -= records.len();
@@ -122,7 +124,11 @@ fn add_records(
     Ok(decoded)
 }
 
-fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) -> RecordMetadata {
+fn record_metadata(
+    share: &SharePartition,
+    settings: &GroupSettings,
+    record: Preview<'_>,
+) -> RecordMetadata {
     let deliver_at =
         record.header.and_then(|value| std::str::from_utf8(value).ok()?.trim().parse().ok());
     share.metrics.malformed_headers.add((record.header.is_some() && deliver_at.is_none()).into());
@@ -141,8 +147,8 @@ fn facts(share: &SharePartition, settings: &GroupSettings, record: Preview<'_>) 
 }
 
 /// Returns the batches that have acquired records. If less than a quarter of a batch is acquired,
-/// it is reduced to those records. Otherwise, a batch with a thousand jobs would be sent a thousand
-/// times. A small batch is reduced only if `is_scattered`.
+/// it is reduced to those records. Otherwise, a batch with a thousand records would be sent a
+/// thousand times. A small batch is reduced only if `is_scattered`.
 pub(super) async fn select(
     broker: &Broker,
     quota_owner: &QuotaOwner,
@@ -174,8 +180,8 @@ pub(super) async fn select(
         let alike = selected.iter().filter(|(.., sparse)| sparse.is_some() == is_sparse);
         alike.map(|(_, bytes, _)| bytes.len()).sum()
     };
-    // An exact fetch usually begins and ends within a batch. Such edges do not justify a copy of
-    // the whole response.
+    // An exact fetch usually begins and ends within a batch. These partial batches do not justify a
+    // copy of the whole response.
     if bytes_of(true) <= bytes_of(false) {
         return match &selected[..] {
             [(_, first, _), .., (_, last, _)]
@@ -205,7 +211,7 @@ pub(super) async fn select(
     quota_owner.run(&broker.records.decompressions, rebuild).await
 }
 
-/// Returns a batch with only these records, as compaction would. It passes the earlier ones without
+/// Returns a batch with only these records, as compaction would. It skips the earlier ones without
 /// copying anything.
 fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
     let header = batch.header();
@@ -262,14 +268,14 @@ mod tests {
         let part = |from| {
             let plain =
                 Batch { offsets: 0..count, is_deliverable: true, records: None, records_from: 0 };
-            let facts = |record: Preview<'_>| RecordMetadata {
+            let record_metadata = |record: Preview<'_>| RecordMetadata {
                 offset: record.offset.get(),
                 timestamp: 0,
                 deliver_at: None,
                 key: None,
             };
-            let decoded =
-                add_records(&batches, vec![plain], from, None, facts).expect("it is valid");
+            let decoded = add_records(&batches, vec![plain], from, None, record_metadata)
+                .expect("it is valid");
             let records = decoded[0].records.as_ref().expect("it is opened");
             assert_eq!(decoded[0].records_from, from);
             (records[0].offset, records.len(), decoded[0].offsets.end)

@@ -13,19 +13,19 @@ use storage::segment::txn_index::AbortedTransaction;
 use crate::logs::reads::Chunk;
 
 /// The distance between the batches at which a read can begin its search.
-const MARK_BYTES: usize = 16 << 10;
+const INDEX_INTERVAL_BYTES: usize = 16 << 10;
 
 /// Batches whose checksums are correct.
 #[derive(Debug)]
 pub(super) struct CachedChunk {
     bytes: Bytes,
     /// The base offsets and positions of some batches after the first.
-    marks: Vec<(Offset, usize)>,
+    sparse_index: Vec<(Offset, usize)>,
     end: Offset,
     aborted: Vec<AbortedTransaction>,
 }
 
-/// The place of a chunk in its remote segment.
+/// The offsets and byte positions of a chunk in its remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Extent {
     /// The offsets for which the index leads to this chunk.
@@ -51,17 +51,17 @@ impl CachedChunk {
         if !begins_within || end > limit || (limit == remote_segment.end && end < limit) {
             return Err(format!("the batches do not have the offsets from {start} to {limit}"));
         }
-        let mut marks = Vec::new();
+        let mut sparse_index = Vec::new();
         let mut position = 0;
-        let mut marked = 0;
+        let mut last_indexed = 0;
         for batch in &all {
-            if position - marked >= MARK_BYTES {
-                marks.push((batch.header().base_offset, position));
-                marked = position;
+            if position - last_indexed >= INDEX_INTERVAL_BYTES {
+                sparse_index.push((batch.header().base_offset, position));
+                last_indexed = position;
             }
             position += batch.size_in_bytes();
         }
-        Ok(Self { bytes, marks, end, aborted: index.aborted(start..end) })
+        Ok(Self { bytes, sparse_index, end, aborted: index.aborted(start..end) })
     }
 
     /// Returns the offset after its last batch.
@@ -70,15 +70,16 @@ impl CachedChunk {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        self.bytes.len() + size_of_val(&*self.marks) + size_of_val(&*self.aborted)
+        self.bytes.len() + size_of_val(&*self.sparse_index) + size_of_val(&*self.aborted)
     }
 
     /// Copies the batches that a plan asks for. The first one lies beyond the local start if a gap
     /// in the offsets reaches that far: the reader could not advance otherwise.
     pub(super) fn copy(&self, plan: &RemotePlan) -> Chunk {
         let ReadLimits { max_bytes, up_to, at_least_one } = plan.limits;
-        let marks = &self.marks[..self.marks.partition_point(|(base, _)| *base <= plan.from)];
-        let mut start = marks.last().map_or(0, |(_, position)| *position);
+        let sparse_index =
+            &self.sparse_index[..self.sparse_index.partition_point(|(base, _)| *base <= plan.from)];
+        let mut start = sparse_index.last().map_or(0, |(_, position)| *position);
         let mut length = 0;
         for batch in batches(self.bytes.slice(start..)).map_while(Result::ok) {
             let header = batch.header();
