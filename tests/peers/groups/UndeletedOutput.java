@@ -45,25 +45,33 @@ public final class UndeletedOutput extends Scenario {
         createTopic(1);
         admin.createTopics(List.of(new NewTopic(output, 1, (short) 1), new NewTopic(witness, 1, (short) 1))).all().get();
         start();
-        for (String ending : List.of("abort", "commit", "continue", "abort")) {
-            int before = read(output, "read_uncommitted").size();
+        for (String ending : List.of("abort", "commit", "continue", "abort")) deleteAndUndelete(ending);
+        // On a busy machine, the periodic commit may end a transaction before the application fails.
+        for (int attempt = 0; attempt < 5 && !hasAbortedOutput(); attempt++) deleteAndUndelete("abort");
+        expect(true, hasAbortedOutput());
+    }
+
+    private void deleteAndUndelete(String ending) throws Exception {
+        int before = read(output, "read_uncommitted").size();
+        feed();
+        await(true, () -> read(output, "read_uncommitted").size() >= before + BATCH);
+        admin.deleteTopics(List.of(output)).all().get();
+        if (ending.equals("abort")) {
+            mustFail.set(true);
             feed();
-            await(true, () -> read(output, "read_uncommitted").size() >= before + BATCH);
-            admin.deleteTopics(List.of(output)).all().get();
-            if (ending.equals("abort")) {
-                mustFail.set(true);
-                feed();
-                await(false, mustFail::get);
-            }
-            if (!ending.equals("continue")) await(false, this::hasOutputTransaction);
-            var command = new ProcessBuilder(sapwood, "topic", "undelete", output, "-y", "-b", bootstrap).inheritIO();
-            expect(0, command.start().waitFor());
-            feed();
-            var all = IntStream.range(0, written).mapToObj(Integer::toString).toList();
-            await(all, () -> read(witness, "read_committed").stream().map(it -> it.split(" ")[0]).toList());
-            await(read(witness, "read_committed"), () -> read(output, "read_committed"));
+            await(false, mustFail::get);
         }
-        expect(true, read(output, "read_uncommitted").size() > written);
+        if (!ending.equals("continue")) await(false, this::hasOutputTransaction);
+        var command = new ProcessBuilder(sapwood, "topic", "undelete", output, "-y", "-b", bootstrap).inheritIO();
+        expect(0, command.start().waitFor());
+        feed();
+        var all = IntStream.range(0, written).mapToObj(Integer::toString).toList();
+        await(all, () -> read(witness, "read_committed").stream().map(it -> it.split(" ")[0]).toList());
+        await(read(witness, "read_committed"), () -> read(output, "read_committed"));
+    }
+
+    private boolean hasAbortedOutput() {
+        return read(output, "read_uncommitted").size() > written;
     }
 
     private void start() {

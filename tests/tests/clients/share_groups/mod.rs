@@ -262,6 +262,11 @@ fn a_stuck_key_blocks_only_itself_and_a_busy_key_does_not_resend_its_batch() {
     }
     harness.write(&vec![record(&format!("a {:30}", "")).key("busy"); 1000]);
     for queue in CLIENTS {
+        // One key advances by one record for each round trip, which is slow on a busy machine. So
+        // the time limit applies to each hundred records.
+        for count in (100..1000).step_by(100) {
+            harness.until(queue, |all| accepted(all).len() >= count);
+        }
         let all = harness.until(queue, |all| accepted(all).len() >= 1000);
         assert!(all.iter().map(|got| got.offset).eq([0].into_iter().chain(2..1002)), "{queue}");
         let bytes =
