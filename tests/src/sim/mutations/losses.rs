@@ -14,7 +14,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "the only broker trusts a clock that has just jumped forward",
         by: By::Losses,
         file: "broker/server/src/peers/clock_check.rs",
-        place: "&& «elapsed < CORRECTION»",
+        place: "&& «elapsed < CORRECTION_TIME»",
         wrong: "false",
     },
     Mutation {
