@@ -170,7 +170,7 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     assert_eq!(last_of_each(&log), before);
 }
 
-/// On a full disk, there is no space for a producer snapshot, and a restart can restore the
+/// A full disk has no space for a producer snapshot, and a restart can restore the
 /// producers' state only from their batches. Compaction used to remove those batches, so that a
 /// retried batch was appended twice.
 #[test]

@@ -485,7 +485,7 @@ fn distance(from: Offset, to: Offset) -> u64 {
     to.get().saturating_sub(from.get()).try_into().unwrap_or(0)
 }
 
-/// Sleeps forever if there is no deadline.
+/// Sleeps until the deadline, or forever without one.
 async fn sleep_until_some(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,
