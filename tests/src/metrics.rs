@@ -109,7 +109,7 @@ impl MetricsFixture {
             }
         })?;
         let client = TestClient::to(broker.address());
-        let topic = NewTopic::new("told").partitions(2);
+        let topic = NewTopic::new("observed").partitions(2);
         let topic = topic.config("segment.bytes", SEGMENT_BYTES.to_string());
         let topic =
             client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
@@ -118,7 +118,7 @@ impl MetricsFixture {
             client.leave_open("undecided", Record::new(transactional_topic, "a coin")).await?;
         crate::process::run_sapwood(
             &broker.address().to_string(),
-            "quota set --topic told --storage 1TiB",
+            "quota set --topic observed --storage 1TiB",
         )?;
         let fixture = Self { broker, http, client, topic, undecided };
         fixture.write_and_read().await?;

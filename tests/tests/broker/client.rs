@@ -81,9 +81,9 @@ async fn an_idempotent_producer_writes_once_and_in_order_despite_broker_crashes(
     let shipping = tokio::spawn(ship(producer, topic.clone(), Arc::clone(&stop)));
     for _ in 0..10 {
         let first = partition(&topic, 0);
-        let (_, before) = client.offset_bounds(&first).await.expect("the extent");
+        let (_, before) = client.offset_bounds(&first).await.expect("the offset bounds");
         until("more records to be written", async || {
-            client.offset_bounds(&first).await.expect("the extent").1 > before + 200
+            client.offset_bounds(&first).await.expect("the offset bounds").1 > before + 200
         })
         .await;
         broker.kill();
@@ -403,7 +403,7 @@ async fn the_admin_client_describes_and_changes_a_cluster() {
     assert_eq!(listed[&first].as_ref().map(|found| found.offset), Ok(Some(Offset(50))));
     let deleted = admin.delete_records(&BTreeMap::from([(first.clone(), Some(Offset(30)))])).await;
     assert_eq!(deleted, Ok(vec![(first.clone(), Ok(Offset(30)))]));
-    assert_eq!(client.offset_bounds(&first).await.expect("the extent"), (30, 100));
+    assert_eq!(client.offset_bounds(&first).await.expect("the offset bounds"), (30, 100));
     admin.create_partitions(&topic, 6).await.expect("partitions are added");
     let view = client.cluster().require(std::slice::from_ref(&topic)).await.expect("the topic");
     assert_eq!(view.topics[&topic].partitions.len(), 6);

@@ -122,7 +122,7 @@ fn damage_beyond_repair_is_unhealthy_until_it_is_trimmed() {
 }
 
 #[test]
-fn an_impossible_epoch_in_the_last_batch_costs_nothing() {
+fn an_impossible_epoch_in_the_last_batch_loses_no_record() {
     let broker = broker_with_flipped_bit(1, protocol::batch::header::at::LEADER_EPOCH);
     for line in [WRITE, "topic consume orders -n 3", "cluster health"] {
         let output = run(&broker, line);

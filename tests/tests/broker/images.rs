@@ -445,7 +445,7 @@ fn an_authorizer_with_an_open_controller_listener_needs_the_users_consent() {
 }
 
 #[test]
-fn no_setting_silently_loses_to_another() {
+fn no_setting_is_silently_overridden_by_another() {
     const FILE: &str = "/bitnami/kafka/config/server.properties";
     let secured =
         |variables| Container::new("KAFKA_", variables).file(FILE, "listeners=SSL://:9092");

@@ -48,7 +48,7 @@ async fn every_metric_is_on_the_metrics_page() {
         .collect();
     assert_eq!(absent, Vec::<&str>::new(), "these metrics have no value");
 
-    let topic = "{topic=\"told\"}";
+    let topic = "{topic=\"observed\"}";
     let value = |sample: &str| samples.get(sample).unwrap_or_else(|| panic!("{sample}"));
     let written = value(&format!("sapwood_topic_records_in_total{topic}"));
     assert_eq!(value(&format!("kafka_server_brokertopicmetrics_messagesin_total{topic}")), written);
@@ -96,7 +96,7 @@ fn lag_is_that_of_the_command_line(fixture: &MetricsFixture) {
 fn lag_on_the_page(fixture: &MetricsFixture) -> (f64, f64) {
     let samples = Samples::of(fixture.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));
-    let group = "consumergroup=\"readers\",topic=\"told\"";
+    let group = "consumergroup=\"readers\",topic=\"observed\"";
     let of = |index: i32| format!("kafka_consumergroup_lag{{{group},partition=\"{index}\"}}");
     let all = (0..2).map(|index| samples.get(&of(index)).unwrap_or_default()).sum();
     (all, value(&format!("kafka_consumergroup_lag_sum{{{group}}}")))
@@ -125,7 +125,7 @@ async fn the_metrics_of_a_deleted_topic_disappear_but_stay_in_the_total() {
         let samples = Samples::of(fixture.http).expect("the page");
         !samples
             .of_metric("sapwood_partition_size_bytes")
-            .any(|(name, _)| name.contains("\"told\""))
+            .any(|(name, _)| name.contains("\"observed\""))
     };
     wait::until_async("the topic's metrics to disappear", LIMIT, gone).await.expect("in time");
     assert_eq!(sum(&Samples::of(fixture.http).expect("the page")), before);

@@ -53,7 +53,7 @@ impl Fixture {
     }
 
     async fn extent(&self) -> (i64, i64) {
-        self.client.offset_bounds(&self.of).await.expect("the partition's extent")
+        self.client.offset_bounds(&self.of).await.expect("the offset bounds")
     }
 
     /// Waits until the start and end offsets satisfy `is_reached`, and returns them.

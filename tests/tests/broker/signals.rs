@@ -41,7 +41,7 @@ fn assert_stops_for(mut child: Child, signal: &str) {
 }
 
 #[test]
-fn signals_that_ask_for_an_end_stop_a_broker_cleanly() {
+fn termination_signals_stop_a_broker_cleanly() {
     for signal in ["HUP", "INT", "TERM", "XCPU"] {
         let dir = TempDir::new().expect("a directory");
         assert_stops_for(start(&dir, r#"exec "$@""#), signal);

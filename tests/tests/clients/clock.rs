@@ -117,12 +117,12 @@ impl Fixture {
         let record = Record::new(hour.topic.clone(), "old").timestamp(old);
         self.producer.write(record).await.expect("written");
         until("old records to be deleted", async || {
-            let (start, end) = self.client.offset_bounds(&hour).await.expect("the extent");
+            let (start, end) = self.client.offset_bounds(&hour).await.expect("the offset bounds");
             start == end
         })
         .await;
         for of in partitions_of(&self.topic, PARTITIONS) {
-            let (start, _) = self.client.offset_bounds(&of).await.expect("the extent");
+            let (start, _) = self.client.offset_bounds(&of).await.expect("the offset bounds");
             assert_eq!(start, 0, "{of} has lost new records");
         }
     }
@@ -239,7 +239,10 @@ async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {
         client.offset_bounds(&partition(&old, 0)).await.is_ok_and(|it| it == (1, 1))
     })
     .await;
-    assert_eq!(client.offset_bounds(&partition(&spared, 0)).await.expect("the extent"), (0, 1));
+    assert_eq!(
+        client.offset_bounds(&partition(&spared, 0)).await.expect("the offset bounds"),
+        (0, 1)
+    );
 }
 
 /// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it
@@ -323,7 +326,7 @@ impl ThreeBrokers {
     async fn everything_is_there(&self) {
         for of in self.partitions() {
             until("a leader", async || self.client.offset_bounds(&of).await.is_ok()).await;
-            let extent = self.client.offset_bounds(&of).await.expect("the extent");
+            let extent = self.client.offset_bounds(&of).await.expect("the offset bounds");
             assert_eq!(extent, (0, Self::RECORDS_EACH), "{of}");
         }
         for group in 0..Self::GROUPS {
@@ -427,5 +430,5 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     })
     .await;
     three.await_periodic_cleanup().await;
-    assert_eq!(three.client.offset_bounds(&of).await.expect("the extent"), (0, 1));
+    assert_eq!(three.client.offset_bounds(&of).await.expect("the offset bounds"), (0, 1));
 }

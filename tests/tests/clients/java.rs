@@ -84,7 +84,7 @@ fn logstash_waits_at_its_storage_quota_and_resumes_without_loss() {
 }
 
 #[test]
-fn logstash_reads_every_line_in_order_from_a_hundred_local_tails_behind() {
+fn logstash_reads_every_line_in_order_from_far_behind_the_local_log() {
     let peer = Peer::logstash("4.2.0").expect("the peer");
     let lines = tempfile::NamedTempFile::new().expect("a file");
     AccessLog::of(101 * 500, 7).write_to(lines.path()).expect("the lines");

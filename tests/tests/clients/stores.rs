@@ -74,7 +74,7 @@ fn value(number: usize) -> Bytes {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_s3_bucket_keeps_the_contract() {
+async fn an_s3_bucket_meets_the_store_contract() {
     let server = SeaweedFs::start().expect("SeaweedFS");
     let open = |prefix| store_contract::open(|properties| server.configure(properties, prefix));
     store_contract::check(&*open("one/cluster")).await;
@@ -133,7 +133,7 @@ async fn a_wrong_secret_or_bucket_is_named_and_costs_no_record() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: it installs Azurite"]
-async fn an_azure_container_keeps_the_contract_and_a_tiered_topic() {
+async fn an_azure_container_meets_the_store_contract_and_holds_a_tiered_topic() {
     let server = Azurite::start().expect("Azurite");
     let store = store_contract::open(|properties| server.configure(properties, "contract"));
     store_contract::check(&*store).await;

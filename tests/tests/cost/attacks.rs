@@ -65,9 +65,9 @@ struct Cost {
     /// The longest delay of the latency probe.
     delay: Duration,
     /// The broker's processor time, in seconds.
-    processor: f64,
+    cpu_time: f64,
     memory: u64,
-    answer: u64,
+    response_bytes: u64,
 }
 
 impl AttackTarget {
@@ -107,17 +107,17 @@ impl AttackTarget {
     fn send(&mut self, name: &str, frame: &[u8]) {
         let mut cost = self.cost_of(frame);
         for _ in 1..ATTEMPTS {
-            if cost.delay < DELAY_MAX && cost.processor < CPU_SECONDS_MAX {
+            if cost.delay < DELAY_MAX && cost.cpu_time < CPU_SECONDS_MAX {
                 break;
             }
             let again = self.cost_of(frame);
             cost.delay = cost.delay.min(again.delay);
-            cost.processor = cost.processor.min(again.processor);
+            cost.cpu_time = cost.cpu_time.min(again.cpu_time);
         }
         println!("{name}: {} KB, {cost:?}", frame.len() >> 10);
         let limit = frame.len() as u64 * AMPLIFICATION_MAX;
-        let takes_long = cost.delay >= DELAY_MAX || cost.processor >= CPU_SECONDS_MAX;
-        if takes_long || cost.memory >= limit || cost.answer >= limit {
+        let takes_long = cost.delay >= DELAY_MAX || cost.cpu_time >= CPU_SECONDS_MAX;
+        if takes_long || cost.memory >= limit || cost.response_bytes >= limit {
             self.problems.push(format!("{name}: {cost:?}"));
         }
     }
@@ -128,18 +128,19 @@ impl AttackTarget {
         }
         let before = forget_peak_bytes(self.broker.pid());
         let cpu_before = cpu_seconds(self.broker.pid());
-        let mut answer = 0;
+        let mut response_bytes = 0;
         let delay = self.latency_probe.wait_during(|| match self.attacker {
             Attacker::Unauthenticated => {
-                answer = self.client.try_send(frame).map_or(0, |answer| answer.len() as u64)
+                response_bytes =
+                    self.client.try_send(frame).map_or(0, |response| response.len() as u64)
             }
             Attacker::SuperUser | Attacker::Unauthorized => {
-                answer = self.client.send(frame).len() as u64
+                response_bytes = self.client.send(frame).len() as u64
             }
         });
-        let processor = cpu_seconds(self.broker.pid()) - cpu_before;
+        let cpu_time = cpu_seconds(self.broker.pid()) - cpu_before;
         let memory = peak_bytes(self.broker.pid()).saturating_sub(before);
-        Cost { delay, processor, memory, answer }
+        Cost { delay, cpu_time, memory, response_bytes }
     }
 
     /// Checks that every API was covered, and that no request cost too much.

@@ -1,4 +1,4 @@
-//! The items that fill a request: "things", such as topics or groups, and their "parts", such as
+//! The items that fill a request: resources, such as topics or groups, and their parts, such as
 //! partitions.
 
 use std::collections::BTreeMap;
@@ -10,24 +10,24 @@ use uuid::Uuid;
 /// The composition of the items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Many different things. Only the first ones exist.
-    Things,
-    /// One existing thing, repeated.
-    OneThing,
-    /// One thing with many different parts.
+    /// Many different resources. Only the first ones exist.
+    Resources,
+    /// One existing resource, repeated.
+    OneResource,
+    /// One resource with many different parts.
     Parts,
-    /// One thing with one part, which is repeated.
+    /// One resource with one part, which is repeated.
     OnePart,
-    /// Things with very long names.
+    /// Resources with very long names.
     LongNames,
 }
 
 impl Kind {
     pub(crate) const ALL: [Self; 5] =
-        [Self::Things, Self::OneThing, Self::Parts, Self::OnePart, Self::LongNames];
+        [Self::Resources, Self::OneResource, Self::Parts, Self::OnePart, Self::LongNames];
 }
 
-/// The things that a request names, and the parts of each.
+/// The resources that a request names, and the parts of each.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Items<'a> {
     pub(crate) kind: Kind,
@@ -39,18 +39,18 @@ pub(crate) struct Items<'a> {
 const LONG: usize = 30_000;
 
 impl Items<'_> {
-    /// Creates one item for each thing.
-    pub(crate) fn things<T>(&self, thing: impl Fn(StrBytes) -> T) -> Vec<T> {
-        let things = match self.kind {
+    /// Creates one item for each resource.
+    pub(crate) fn resources<T>(&self, resource: impl Fn(StrBytes) -> T) -> Vec<T> {
+        let count = match self.kind {
             Kind::Parts | Kind::OnePart => 1,
-            Kind::Things | Kind::OneThing | Kind::LongNames => self.size,
+            Kind::Resources | Kind::OneResource | Kind::LongNames => self.size,
         };
-        (0..things).map(|number| thing(self.name(number))).collect()
+        (0..count).map(|number| resource(self.name(number))).collect()
     }
 
-    /// Like [`Items::things`], for topics.
+    /// Like [`Items::resources`], for topics.
     pub(crate) fn topics<T>(&self, topic: impl Fn(TopicName) -> T) -> Vec<T> {
-        self.things(|name| topic(TopicName(name)))
+        self.resources(|name| topic(TopicName(name)))
     }
 
     /// The id of an existing topic, for versions that identify topics by id.
@@ -58,16 +58,16 @@ impl Items<'_> {
         self.ids.get(name).copied().unwrap_or(Uuid::from_u128(name.len() as u128))
     }
 
-    /// Like [`Items::things`], for groups.
+    /// Like [`Items::resources`], for groups.
     pub(crate) fn groups<T>(&self, group: impl Fn(GroupId) -> T) -> Vec<T> {
-        self.things(|name| group(GroupId(name)))
+        self.resources(|name| group(GroupId(name)))
     }
 
-    /// Creates one item for each part of a thing.
+    /// Creates one item for each part of a resource.
     pub(crate) fn parts<T>(&self, part: impl Fn(i32) -> T) -> Vec<T> {
         let parts = match self.kind {
             Kind::Parts | Kind::OnePart => self.size,
-            Kind::Things | Kind::OneThing | Kind::LongNames => 1,
+            Kind::Resources | Kind::OneResource | Kind::LongNames => 1,
         };
         let number = |number: usize| match self.kind {
             Kind::OnePart => 0,
@@ -85,11 +85,11 @@ impl Items<'_> {
         }
     }
 
-    /// The name of a thing. The topics `t0` to `t99` and the group `t0` exist.
+    /// The name of a resource. The topics `t0` to `t99` and the group `t0` exist.
     fn name(&self, number: usize) -> StrBytes {
         StrBytes::from_string(match self.kind {
-            Kind::Things | Kind::Parts => format!("t{number}"),
-            Kind::OneThing | Kind::OnePart => "t0".to_owned(),
+            Kind::Resources | Kind::Parts => format!("t{number}"),
+            Kind::OneResource | Kind::OnePart => "t0".to_owned(),
             Kind::LongNames => format!("{number}{}", "x".repeat(LONG)),
         })
     }

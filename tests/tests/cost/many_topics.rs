@@ -129,7 +129,7 @@ impl Sender for CostRecorder<'_> {
         if LISTINGS.contains(&R::KEY) {
             return;
         }
-        let items = Items { kind: Kind::Things, size: 1, ids: self.ids };
+        let items = Items { kind: Kind::Resources, size: 1, ids: self.ids };
         let api = format!("{:?}", R::KEY);
         let frame = frame(version, &request(version, items));
         let limit = self.limits.get(&api).copied().unwrap_or(usize::MAX);

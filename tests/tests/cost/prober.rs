@@ -49,7 +49,7 @@ impl Sender for Prober<'_> {
             return;
         }
         for version in versions {
-            for kind in [Kind::Things, Kind::Parts] {
+            for kind in [Kind::Resources, Kind::Parts] {
                 let request = request(version, Items { kind, size: 2, ids: self.ids });
                 self.call(version, &format!("{kind:?}"), &request);
             }
@@ -57,7 +57,7 @@ impl Sender for Prober<'_> {
             self.call(
                 version,
                 "nothing",
-                &request(version, Items { kind: Kind::Things, size: 0, ids: self.ids }),
+                &request(version, Items { kind: Kind::Resources, size: 0, ids: self.ids }),
             );
         }
     }

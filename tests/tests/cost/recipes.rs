@@ -48,28 +48,28 @@ fn security(sender: &mut impl Sender) {
     });
     sender.every::<CreateAclsRequest>(|_, items| {
         let entry = |name| create_acls_request::AclCreation::default().with_resource_name(name);
-        CreateAclsRequest::default().with_creations(items.things(entry))
+        CreateAclsRequest::default().with_creations(items.resources(entry))
     });
     sender.every::<DeleteAclsRequest>(|_, items| {
         use delete_acls_request::DeleteAclsFilter;
         let filter = |name| DeleteAclsFilter::default().with_resource_name_filter(Some(name));
-        DeleteAclsRequest::default().with_filters(items.things(filter))
+        DeleteAclsRequest::default().with_filters(items.resources(filter))
     });
     sender.every::<DescribeUserScramCredentialsRequest>(|_, items| {
         use describe_user_scram_credentials_request::UserName;
-        let users = items.things(|name| UserName::default().with_name(name));
+        let users = items.resources(|name| UserName::default().with_name(name));
         DescribeUserScramCredentialsRequest::default().with_users(Some(users))
     });
     sender.every::<AlterUserScramCredentialsRequest>(|_, items| {
         use alter_user_scram_credentials_request::ScramCredentialDeletion;
         let user = |name| ScramCredentialDeletion::default().with_name(name).with_mechanism(1);
-        AlterUserScramCredentialsRequest::default().with_deletions(items.things(user))
+        AlterUserScramCredentialsRequest::default().with_deletions(items.resources(user))
     });
     sender.every::<DescribeClientQuotasRequest>(|_, items| {
         use describe_client_quotas_request::ComponentData;
         let part =
             |name| ComponentData::default().with_entity_type(text("user")).with_match(Some(name));
-        DescribeClientQuotasRequest::default().with_components(items.things(part))
+        DescribeClientQuotasRequest::default().with_components(items.resources(part))
     });
     sender.every::<AlterClientQuotasRequest>(|_, items| {
         use alter_client_quotas_request::{EntityData, EntryData};
@@ -77,21 +77,21 @@ fn security(sender: &mut impl Sender) {
             let user = EntityData::default().with_entity_type(text("user"));
             EntryData::default().with_entity(vec![user.with_entity_name(Some(name))])
         };
-        AlterClientQuotasRequest::default().with_entries(items.things(entry))
+        AlterClientQuotasRequest::default().with_entries(items.resources(entry))
     });
     sender.every::<CreateDelegationTokenRequest>(|_, items| {
         use create_delegation_token_request::CreatableRenewers;
         let renewer = |name| {
             CreatableRenewers::default().with_principal_type(text("User")).with_principal_name(name)
         };
-        CreateDelegationTokenRequest::default().with_renewers(items.things(renewer))
+        CreateDelegationTokenRequest::default().with_renewers(items.resources(renewer))
     });
     sender.every::<RenewDelegationTokenRequest>(|_, _| RenewDelegationTokenRequest::default());
     sender.every::<ExpireDelegationTokenRequest>(|_, _| ExpireDelegationTokenRequest::default());
     sender.every::<DescribeDelegationTokenRequest>(|_, items| {
         use describe_delegation_token_request::DescribeDelegationTokenOwner;
         let owner = |name| DescribeDelegationTokenOwner::default().with_principal_name(name);
-        DescribeDelegationTokenRequest::default().with_owners(Some(items.things(owner)))
+        DescribeDelegationTokenRequest::default().with_owners(Some(items.resources(owner)))
     });
 }
 
@@ -153,7 +153,7 @@ fn data(sender: &mut impl Sender) {
         OffsetForLeaderEpochRequest::default().with_topics(topics)
     });
     sender.every::<InitProducerIdRequest>(|_, items| {
-        let id = items.things(TransactionalId).into_iter().next();
+        let id = items.resources(TransactionalId).into_iter().next();
         InitProducerIdRequest::default().with_transactional_id(id)
     });
     sender.every::<DeleteRecordsRequest>(|_, items| {
@@ -231,7 +231,8 @@ fn transactions(sender: &mut impl Sender) {
             .with_markers(vec![WritableTxnMarker { topics, ..Default::default() }])
     });
     sender.every::<DescribeTransactionsRequest>(|_, items| {
-        DescribeTransactionsRequest::default().with_transactional_ids(items.things(TransactionalId))
+        DescribeTransactionsRequest::default()
+            .with_transactional_ids(items.resources(TransactionalId))
     });
     sender.every::<ListTransactionsRequest>(|version, items| {
         let request = ListTransactionsRequest::default();
@@ -243,7 +244,7 @@ fn transactions(sender: &mut impl Sender) {
                 request.with_transactional_id_pattern(Some(pattern))
             }
             (_, Kind::OnePart) => request,
-            _ => request.with_state_filters(items.things(|name| name)),
+            _ => request.with_state_filters(items.resources(|name| name)),
         }
     });
 }
@@ -251,7 +252,7 @@ fn transactions(sender: &mut impl Sender) {
 /// Groups, their members and their offsets.
 fn groups(sender: &mut impl Sender) {
     sender.every::<FindCoordinatorRequest>(|version, items| {
-        let keys = items.things(|name| name);
+        let keys = items.resources(|name| name);
         match version {
             0..=3 => FindCoordinatorRequest::default().with_key(text("t0")),
             _ => FindCoordinatorRequest::default().with_coordinator_keys(keys),
@@ -268,14 +269,14 @@ fn groups(sender: &mut impl Sender) {
             .with_group_id(GroupId(text("joined")))
             .with_protocol_type(text("consumer"))
             .with_session_timeout_ms(6_000)
-            .with_protocols(items.things(protocol))
+            .with_protocols(items.resources(protocol))
     });
     sender.every::<SyncGroupRequest>(|version, items| {
         use sync_group_request::SyncGroupRequestAssignment;
         let assignment = |name| SyncGroupRequestAssignment::default().with_member_id(name);
         let request = SyncGroupRequest::default()
             .with_group_id(GroupId(text("joined")))
-            .with_assignments(items.things(assignment));
+            .with_assignments(items.resources(assignment));
         match version {
             0..=4 => request,
             _ => request
@@ -300,8 +301,9 @@ fn groups(sender: &mut impl Sender) {
         let request = LeaveGroupRequest::default().with_group_id(GroupId(text("joined")));
         match version {
             0..=2 => request,
-            _ => request
-                .with_members(items.things(|name| MemberIdentity::default().with_member_id(name))),
+            _ => request.with_members(
+                items.resources(|name| MemberIdentity::default().with_member_id(name)),
+            ),
         }
     });
     sender.every::<OffsetCommitRequest>(|version, items| {
@@ -347,7 +349,7 @@ fn groups(sender: &mut impl Sender) {
     });
     sender.every::<ListGroupsRequest>(|version, items| match version {
         0..=3 => ListGroupsRequest::default(),
-        _ => ListGroupsRequest::default().with_states_filter(items.things(|state| state)),
+        _ => ListGroupsRequest::default().with_states_filter(items.resources(|state| state)),
     });
     sender.every::<DeleteGroupsRequest>(|_, items| {
         let unknown = |name: GroupId| GroupId(StrBytes::from_string(format!("{}?", &**name)));
@@ -402,7 +404,7 @@ fn administration(sender: &mut impl Sender) {
     });
     sender.every::<DescribeClusterRequest>(|_, _| DescribeClusterRequest::default());
     sender.every::<DescribeConfigsRequest>(|_, items| {
-        let resources = items.things(|name| {
+        let resources = items.resources(|name| {
             describe_configs_request::DescribeConfigsResource::default()
                 .with_resource_type(TOPIC)
                 .with_resource_name(name)
@@ -412,7 +414,7 @@ fn administration(sender: &mut impl Sender) {
     });
     sender.every::<AlterConfigsRequest>(|_, items| {
         use alter_configs_request::{AlterConfigsResource, AlterableConfig};
-        let resources = items.things(|name| {
+        let resources = items.resources(|name| {
             let config = |index| {
                 AlterableConfig::default()
                     .with_name(items.text(index))
@@ -428,7 +430,7 @@ fn administration(sender: &mut impl Sender) {
     sender.every::<IncrementalAlterConfigsRequest>(|_, items| {
         use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
         const APPEND: i8 = 2;
-        let resources = items.things(|name| {
+        let resources = items.resources(|name| {
             let config = |index| {
                 AlterableConfig::default()
                     .with_name(if index == 0 { text("cleanup.policy") } else { items.text(index) })
@@ -511,7 +513,7 @@ fn administration(sender: &mut impl Sender) {
             .with_cluster_id(None)
             .with_voter_id(1)
             .with_voter_directory_id(uuid::Uuid::from_u128(7 << 64))
-            .with_listeners(items.things(listener))
+            .with_listeners(items.resources(listener))
     });
     sender.every::<RemoveRaftVoterRequest>(|_, _| RemoveRaftVoterRequest::default());
     sender.every::<UnregisterBrokerRequest>(|_, _| {
@@ -519,7 +521,7 @@ fn administration(sender: &mut impl Sender) {
     });
     sender.every::<UpdateFeaturesRequest>(|_, items| {
         use update_features_request::FeatureUpdateKey;
-        let updates = items.things(|name| FeatureUpdateKey::default().with_feature(name));
+        let updates = items.resources(|name| FeatureUpdateKey::default().with_feature(name));
         UpdateFeaturesRequest::default().with_feature_updates(updates)
     });
     security(sender);
@@ -550,11 +552,11 @@ fn share_groups(sender: &mut impl Sender) {
     sender.every(|_, items| ShareGroupHeartbeatRequest {
         group_id: group_id(),
         member_id: member_id(),
-        subscribed_topic_names: Some(items.things(|name| name)),
+        subscribed_topic_names: Some(items.resources(|name| name)),
         ..Default::default()
     });
     sender.every(|_, items| ShareGroupDescribeRequest {
-        group_ids: items.things(|name| name),
+        group_ids: items.resources(|name| name),
         include_authorized_operations: true,
     });
     let topics = |items: Items<'_>, batches: usize| {
@@ -563,7 +565,7 @@ fn share_groups(sender: &mut impl Sender) {
             partition_index,
             acknowledgement_batches: vec![batch.clone(); batches],
         };
-        items.things(|name| AcknowledgeTopic {
+        items.resources(|name| AcknowledgeTopic {
             topic_id: items.id(&name),
             partitions: items.parts(partition),
         })
@@ -585,7 +587,7 @@ fn share_groups(sender: &mut impl Sender) {
         topics: topics(items, 1),
     });
     sender.every(|_, items| {
-        let topics = items.things(|topic_name| WantedTopic {
+        let topics = items.resources(|topic_name| WantedTopic {
             topic_name,
             partitions: items.parts(|index| index),
         });
@@ -596,12 +598,12 @@ fn share_groups(sender: &mut impl Sender) {
     sender.every(|_, items| {
         let partition = |partition_index| AlterPartition { partition_index, start_offset: 0 };
         let topics = items
-            .things(|topic_name| AlterTopic { topic_name, partitions: items.parts(partition) });
+            .resources(|topic_name| AlterTopic { topic_name, partitions: items.parts(partition) });
         AlterShareGroupOffsetsRequest { group_id: text("empty"), topics }
     });
     sender.every(|_, items| DeleteShareGroupOffsetsRequest {
         group_id: text("empty"),
-        topics: items.things(|topic_name| DeleteTopic { topic_name }),
+        topics: items.resources(|topic_name| DeleteTopic { topic_name }),
     });
 }
 
@@ -612,7 +614,7 @@ fn share_states(sender: &mut impl Sender) {
             sender.every(|_, items| {
                 let mut request = $request::default();
                 request.group_id = text("state");
-                request.topics = items.things(|name| {
+                request.topics = items.resources(|name| {
                     let partitions = items.parts(|partition| {
                         let mut one = $partition::default();
                         one.partition = partition;
@@ -636,7 +638,7 @@ fn share_states(sender: &mut impl Sender) {
 fn streams_groups(sender: &mut impl Sender) {
     use messages::streams::*;
     sender.every(|_, items| {
-        let source_topics = items.things(|name| name);
+        let source_topics = items.resources(|name| name);
         let part = Subtopology { source_topics, ..Default::default() };
         StreamsGroupHeartbeatRequest {
             group_id: text("app"),
@@ -653,7 +655,7 @@ fn streams_groups(sender: &mut impl Sender) {
         }
     });
     sender.every(|_, items| StreamsGroupDescribeRequest {
-        group_ids: items.things(|name| name),
+        group_ids: items.resources(|name| name),
         ..Default::default()
     });
 }

@@ -60,7 +60,7 @@ const SAMPLES: [&str; 7] = [
 /// network thread handles itself.
 #[test]
 #[ignore = "soak tier: measures the processor time of an optimized broker"]
-fn every_attack_takes_linear_steps_and_releases_its_memory() {
+fn every_attack_costs_linear_work_and_releases_its_memory() {
     let mut samples = SAMPLES.to_vec();
     sweep(|sweep, attacks| {
         for attack in attacks {
@@ -289,7 +289,7 @@ fn await_idle(ports: Ports) {
 /// category that stays higher.
 fn unreleased(ports: Ports, baseline: &BTreeMap<String, f64>) -> Vec<String> {
     let mut rows = vec!["| all | gone | the tenant has no headroom for the metrics |".to_owned()];
-    let _timeout_is_ignored = wait::until_slowly("empty accounts", RELEASE_LIMIT, || {
+    let _timeout_is_ignored = wait::until_slowly("empty memory pools", RELEASE_LIMIT, || {
         let mut held = memory_usage(ports)?;
         // The client list remembers a client that has gone, and its groups, transactional ids and
         // producers are stored.
@@ -314,7 +314,7 @@ fn memory_usage(ports: Ports) -> Option<BTreeMap<String, f64>> {
     let samples = Samples::parse(&page.body).expect("samples");
     let held = samples.of_metric("sapwood_memory_pool_bytes");
     let held: BTreeMap<_, _> = held.map(|(name, bytes)| (name.to_owned(), bytes)).collect();
-    assert!(!held.is_empty(), "the page has no accounts");
+    assert!(!held.is_empty(), "the page has no memory pools");
     Some(held)
 }
 

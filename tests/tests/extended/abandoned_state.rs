@@ -482,7 +482,8 @@ fn a_tenant_that_invents_names_hides_no_other_client_or_writer() {
     let client_id = Some("honest");
     ada.send(&codec::encode_request(9, 0, client_id, &record).expect("a frame").into_bytes());
 
-    let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
+    let facts =
+        eve.call(0, &DescribePipelines::default()).content.expect("the response has content");
     let writes = facts.topics.iter().find(|topic| topic.topic == "logs").expect("it has writes");
     assert!(writes.writers.iter().any(|writer| writer.client.client_id == "honest"));
     assert!(writes.has_untracked_writers, "Eve has no headroom for all her names");

@@ -123,7 +123,7 @@ fn the_result_of_the_first_cluster_remains_if_the_second_fails() {
     let log = dir.path().join("log");
     let mut test = Child::start("the test", &mut command, &log).expect("the test starts");
     let has_begun = || test.output().contains(&format!("testing {first}")).then_some(());
-    wait::until("the first turn", LIMIT, has_begun).expect("both clusters are connected");
+    wait::until("the start of the test", LIMIT, has_begun).expect("both clusters are connected");
     broker.kill();
     assert_eq!(test.wait(LIMIT).expect("the test ends").code(), Some(5), "{}", test.output());
     let unfinished = format!("The test of {second} did not finish.");

@@ -120,7 +120,7 @@ fn start(partitions: i32) -> Sapwood {
 }
 
 #[test]
-fn a_consumer_visits_only_the_partitions_that_change() {
+fn a_fetch_session_reads_only_the_partitions_that_change() {
     let broker = start(IDLE + 1);
     let mut session = Session::of(&broker, IDLE + 1);
     let before = metric(&broker, PARTITION_CHECKS);
@@ -135,7 +135,7 @@ fn a_consumer_visits_only_the_partitions_that_change() {
 }
 
 #[tokio::test]
-async fn a_replicated_record_costs_few_visits_beside_idle_partitions() {
+async fn a_replicated_record_causes_few_partition_reads_beside_idle_partitions() {
     const RECORDS: i32 = 20;
     let cluster = Cluster::start_with(3, |_, it| with_metrics(it)).expect("three brokers");
     let leader = &cluster.brokers[0];
@@ -149,7 +149,7 @@ async fn a_replicated_record_costs_few_visits_beside_idle_partitions() {
         write(leader, 0, b"x");
     }
     let checks_per_record = (metric(leader, PARTITION_CHECKS) - before) / f64::from(RECORDS);
-    assert!(checks_per_record < 40.0, "{checks_per_record} visits for each record");
+    assert!(checks_per_record < 40.0, "{checks_per_record} checks for each record");
 }
 
 #[tokio::test]
@@ -175,7 +175,7 @@ async fn the_isr_of_an_idle_partition_is_not_checked_until_it_gets_a_record() {
         });
         (checks.expect("a busy partition is checked") < f64::from(IDLE)).then_some(())
     });
-    are_skipped.expect("idle partitions rest");
+    are_skipped.expect("idle partitions are skipped");
 
     signal::freeze(cluster.brokers[2].pid());
     // The record is acknowledged only once the follower has left the ISR.
@@ -199,7 +199,7 @@ fn a_record_wakes_a_fetch_that_waits_on_idle_partitions() {
 }
 
 #[test]
-fn partitions_that_do_not_fit_take_turns_and_are_not_visited_meanwhile() {
+fn partitions_that_do_not_fit_are_served_round_robin_and_not_read_meanwhile() {
     let broker = start(20);
     let request = FetchRequest::default().with_max_bytes(1);
     let mut session = Session::open(RawClient::connect(broker.address()), 20, request);
@@ -227,7 +227,7 @@ fn small_batches_do_not_starve_a_large_one_between_them() {
 }
 
 #[test]
-fn forgetting_a_partition_silences_only_that_one() {
+fn forgetting_a_partition_removes_only_that_one() {
     let broker = start(3);
     let mut session = Session::of(&broker, 3);
     let first = ForgottenTopic::default().with_topic(TopicName(LOGS.into()));

@@ -56,7 +56,7 @@ impl Fixture {
         let started = wait::now();
         loop {
             let (start, end) =
-                self.client.offset_bounds(&partition(topic, 0)).await.expect("its extent");
+                self.client.offset_bounds(&partition(topic, 0)).await.expect("the offset bounds");
             if start == end {
                 return;
             }
@@ -67,7 +67,7 @@ impl Fixture {
 
     fn partition_checks(&self) -> f64 {
         let samples = Samples::of(self.http).expect("the metrics");
-        samples.get("sapwood_maintenance_partition_checks_total").expect("the number of visits")
+        samples.get("sapwood_maintenance_partition_checks_total").expect("the number of checks")
     }
 
     /// Waits until the periodic tasks have checked the partitions, and then left them alone for a
@@ -80,13 +80,13 @@ impl Fixture {
             if before > 0.0 && self.partition_checks() <= before {
                 return;
             }
-            assert!(started.elapsed() < LIMIT, "idle partitions are still visited");
+            assert!(started.elapsed() < LIMIT, "idle partitions are still checked");
         }
     }
 }
 
 #[tokio::test]
-async fn a_busy_topic_causes_no_visits_to_idle_ones() {
+async fn a_busy_topic_causes_no_checks_of_idle_ones() {
     let fixture = Fixture::start();
     let all_topics = vec![("topic".to_owned(), Some("team.*".to_owned()))];
     let quota = [("storage_bytes".to_owned(), Some(1e12))];
@@ -111,7 +111,7 @@ async fn a_busy_topic_causes_no_visits_to_idle_ones() {
         if partition_checks < f64::from(IDLE_PARTITIONS) {
             break;
         }
-        assert!(started.elapsed() < LIMIT, "one record has caused {partition_checks} visits");
+        assert!(started.elapsed() < LIMIT, "one record has caused {partition_checks} checks");
     }
 }
 
@@ -143,7 +143,7 @@ async fn new_settings_of_a_topic_or_of_the_cluster_reach_idle_logs() {
 }
 
 #[tokio::test]
-async fn a_longer_retention_of_the_cluster_causes_no_visits_to_idle_logs() {
+async fn a_longer_retention_of_the_cluster_causes_no_checks_of_idle_logs() {
     let fixture = Fixture::start();
     fixture.written(NewTopic::new("idle"), IDLE_PARTITIONS, 0).await;
 
@@ -162,13 +162,13 @@ async fn a_longer_retention_of_the_cluster_causes_no_visits_to_idle_logs() {
         }
         assert!(
             started.elapsed() < LIMIT,
-            "a longer retention has caused {partition_checks} visits"
+            "a longer retention has caused {partition_checks} checks"
         );
     }
 }
 
 #[tokio::test]
-async fn a_new_topic_causes_no_visits_to_the_others_of_its_storage_quota() {
+async fn a_new_topic_causes_no_checks_of_the_others_of_its_storage_quota() {
     let fixture = Fixture::start();
     let all_topics = vec![("topic".to_owned(), Some("team.*".to_owned()))];
     let quota = [("storage_bytes".to_owned(), Some(1e12))];
@@ -185,6 +185,6 @@ async fn a_new_topic_causes_no_visits_to_the_others_of_its_storage_quota() {
         if partition_checks < f64::from(IDLE_PARTITIONS) {
             break;
         }
-        assert!(started.elapsed() < LIMIT, "a new topic has caused {partition_checks} visits");
+        assert!(started.elapsed() < LIMIT, "a new topic has caused {partition_checks} checks");
     }
 }

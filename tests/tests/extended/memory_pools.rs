@@ -197,7 +197,7 @@ async fn stalled_connections_of_a_tenant_without_headroom_are_closed() {
 }
 
 #[tokio::test]
-async fn a_tenant_is_listed_with_its_holdings_before_its_first_request_has_arrived() {
+async fn a_tenant_is_listed_with_its_reservations_before_its_first_request_has_arrived() {
     let it = Fixture::start(0, &[]).await;
     let mut stream = it.ada().into_stream();
     overcommit(&mut stream);
@@ -406,7 +406,8 @@ async fn a_huge_request_with_invalid_text_is_not_copied() {
 
 /// A request of 236 KB for 19,000 groups took 406 MB.
 #[tokio::test]
-async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_come_in_parts() {
+async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_are_requested_in_parts()
+ {
     let it = Fixture::start(0, &[]).await;
     let describe = |count: usize| {
         let group = |number: usize| {

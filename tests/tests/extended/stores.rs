@@ -61,7 +61,7 @@ async fn failing_bucket(status: u16, code: &str) -> (Arc<dyn Store>, Arc<AtomicU
 }
 
 #[tokio::test]
-async fn a_folder_keeps_the_contract_and_no_empty_directories() {
+async fn a_folder_meets_the_store_contract_and_keeps_no_empty_directories() {
     let dir = TempDir::new().expect("a directory");
     let root = dir.path().join("not/yet/there");
     store_contract::check(&*folder(&root, false)).await;
@@ -87,7 +87,8 @@ async fn an_unmounted_folder_accepts_no_records_and_reports_none_as_missing() {
 async fn a_folder_that_is_unmounted_after_a_listing_takes_no_backup() {
     let (dir, store) = folder_with_backup().await;
     assert_eq!(listing(&*store, "backups/").await.len(), 1);
-    fs::rename(dir.path().join("backups"), dir.path().join("away")).expect("the backups go away");
+    fs::rename(dir.path().join("backups"), dir.path().join("away"))
+        .expect("the backups are moved away");
     let error = put(&*store, "backups/cluster/2", "backup").await.expect_err("refused");
     assert_error(&error, StoreErrorKind::Refused, &["mounted"]);
 
@@ -196,7 +197,7 @@ fn malformed_settings_of_the_store_stop_the_start() {
 #[tokio::test]
 async fn a_folder_that_has_vanished_is_not_created_again() {
     let (dir, store) = folder_with_backup().await;
-    fs::remove_dir_all(dir.path()).expect("the folder goes away");
+    fs::remove_dir_all(dir.path()).expect("the folder is removed");
     let refused = put(&*store, "backups/cluster/2", "backup").await.expect_err("it has no folder");
     assert_eq!(refused.kind, StoreErrorKind::Unavailable);
     assert!(!dir.path().exists());

@@ -32,7 +32,7 @@ fn budgets_bound_topics_and_disks() {
 }
 
 #[test]
-fn a_deleted_topic_returns_whole() {
+fn an_undeleted_topic_is_complete() {
     check_seeds("deleted_topic", &(0..2 * Undelete.cases()), Partial(Undelete));
 }
 

@@ -29,7 +29,7 @@ fn with_a_second_disk(host: Host, properties: &mut Properties) {
 #[test]
 #[ignore = "slow: the broker samples the lag every ten seconds"]
 fn metrics_and_lag_samples_continue_while_an_append_hangs() {
-    let mut lab = Lab::start(2, with_a_second_disk).expect("a lab");
+    let mut lab = Lab::start(2, with_a_second_disk).expect("the cluster starts");
     let address = SocketAddr::from((lab.machines[0].host.ip(), HTTP_PORT));
     let dir = lab.machines[0].disk.path().join("data").display().to_string();
     let run = |lab: &Lab, words: &str| {

@@ -73,7 +73,7 @@ fn run(lab: &Lab, words: &str) -> String {
 }
 
 fn start(brokers: u8, libraries: &[Library]) -> (Lab, Vec<(Role, &'static str, Client)>) {
-    let lab = Lab::start(brokers, configure).expect("a lab");
+    let lab = Lab::start(brokers, configure).expect("the cluster starts");
     run(&lab, "topic create plain ledger --replica-assignment 1:2:3");
     run(&lab, "topic create protected --replica-assignment 1:2:3 -c min.acks=all");
     let clients = start_clients(&lab, libraries);
@@ -233,25 +233,25 @@ fn check_each_filter(extent: Extent) {
 
 #[test]
 #[ignore = "soak tier"]
-fn clients_resume_after_each_cut_of_one_broker() {
+fn clients_resume_after_each_isolation_of_one_broker() {
     check_each_filter(Extent::OneBroker);
 }
 
 #[test]
 #[ignore = "soak tier"]
-fn clients_resume_after_each_cut_of_two_brokers() {
+fn clients_resume_after_each_isolation_of_two_brokers() {
     check_each_filter(Extent::TwoOfFiveBrokers);
 }
 
 #[test]
 #[ignore = "soak tier"]
-fn clients_resume_after_each_cut_of_one_link() {
+fn clients_resume_after_each_failure_of_one_network_link() {
     check_each_filter(Extent::OneLink);
 }
 
 #[test]
 #[ignore = "soak tier"]
-fn clients_resume_after_a_cut_in_one_direction() {
+fn clients_resume_after_an_asymmetric_network_partition() {
     for extent in [Extent::FromOneBroker, Extent::ToOneBroker] {
         let libraries = [Library::Java, Library::Librdkafka];
         assert_eq!(violated_guarantees(extent, Filter::Drop, &libraries, |_| {}), [""; 0]);
@@ -275,7 +275,8 @@ fn kafka_is_measured_under_the_same_network_partitions() {
             kafka.format(properties, &[])?;
             kafka.launch(properties)
         };
-        let mut lab = Lab::start_other(extent.brokers(), configure, launch).expect("a lab");
+        let mut lab =
+            Lab::start_other(extent.brokers(), configure, launch).expect("the cluster starts");
         let has_all_brokers = || {
             let listed = lab.run_cli(&["cluster", "brokers", "-o", "name"]).out;
             (listed.lines().count() == usize::from(extent.brokers())).then_some(())

@@ -169,7 +169,7 @@ impl Idle {
     const TOPICS: [&str; 6] = ["one", "two", "three", "four", "five", "six"];
 
     fn begin() -> Self {
-        let lab = Lab::start(3, with_one_disk_for_partitions_alone).expect("a lab");
+        let lab = Lab::start(3, with_one_disk_for_partitions_alone).expect("the cluster starts");
         for topic in Self::TOPICS {
             Self::create(&lab, topic, "1:2:3", "retention.ms=-1");
         }
@@ -322,13 +322,13 @@ fn walk(seed: u64, length: Duration) {
 }
 
 #[test]
-fn no_acknowledged_record_is_lost_on_a_short_walk_through_random_faults() {
+fn no_acknowledged_record_is_lost_in_a_short_sequence_of_random_faults() {
     walk(1, Duration::from_secs(10));
 }
 
 #[test]
 #[ignore = "slow: ten minutes"]
-fn no_acknowledged_record_is_lost_on_a_long_walk_through_random_faults() {
+fn no_acknowledged_record_is_lost_in_a_long_sequence_of_random_faults() {
     walk(2, Duration::from_secs(600));
 }
 
@@ -336,10 +336,10 @@ fn no_acknowledged_record_is_lost_on_a_long_walk_through_random_faults() {
 /// between a commit and its markers.
 #[test]
 #[ignore = "soak tier"]
-fn each_record_is_copied_once_on_a_walk_through_random_faults() {
+fn each_record_is_copied_once_in_a_sequence_of_random_faults() {
     const ROUNDS: u32 = 5;
     const RECORDS: u32 = 10_000;
-    let mut lab = Lab::start(3, short_timeouts).expect("a lab");
+    let mut lab = Lab::start(3, short_timeouts).expect("the cluster starts");
     let mut copiers = Copiers::of(lab.bootstrap()).expect("the client");
     let mut walk = Walk::new(3);
     for round in 0..ROUNDS {

@@ -66,7 +66,7 @@ async fn a_single_broker_reports_a_missing_journal_and_serves_what_it_has() {
 }
 
 #[tokio::test]
-async fn a_journal_that_has_lost_its_name_is_refused_with_a_remedy() {
+async fn a_renamed_journal_is_refused_with_a_remedy() {
     let (mut broker, topic) = killed().await;
     let file = broker.properties().log_dir().join("meta.properties");
     let text = fs::read_to_string(&file).expect("the file");

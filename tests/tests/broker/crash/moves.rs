@@ -30,7 +30,7 @@ async fn a_throttled_move_survives_restarts_and_ends_when_the_throttle_is_remove
 }
 
 #[tokio::test]
-async fn a_move_to_the_current_dir_cancels_the_move_for_good() {
+async fn a_move_to_the_current_dir_cancels_the_move_permanently() {
     let mut disks = TwoDisks::start();
     let of = disks.begin_slow_move().await;
     assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, None);

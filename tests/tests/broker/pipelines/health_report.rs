@@ -80,7 +80,7 @@ fn invented_names_neither_fill_the_table_nor_hide_a_real_user() {
     shipper.call(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
 
     let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines::default());
-    let refusals = facts.content.expect("the facts").refusals;
+    let refusals = facts.content.expect("the response has content").refusals;
     assert_eq!(refusals.len(), 10, "eight names, all others, and the real user: {refusals:#?}");
     let id_of = |principal: &str| {
         let refusal = refusals.iter().find(|refusal| refusal.client.principal == principal);
@@ -101,7 +101,7 @@ fn a_failed_login_says_if_its_user_is_in_the_configuration() {
     });
     with(&login(&logins, "PLAIN", "admin", "guess"), &["topic", "list"]);
     let facts = RawClient::connect(pipeline.0.address()).call(0, &DescribePipelines::default());
-    let refusals = facts.content.expect("the facts").refusals;
+    let refusals = facts.content.expect("the response has content").refusals;
     assert!(refusals.iter().any(|refusal| refusal.is_configured_user), "{refusals:#?}");
 }
 
@@ -114,7 +114,11 @@ fn ask_for(client: &mut RawClient, topic: &'static str, wants_creation: bool) {
 }
 
 fn refusals(client: &mut RawClient) -> Vec<Refusal> {
-    client.call(0, &DescribePipelines::default()).content.expect("the facts").refusals
+    client
+        .call(0, &DescribePipelines::default())
+        .content
+        .expect("the response has content")
+        .refusals
 }
 
 /// Returns the topics of all refusals, sorted.

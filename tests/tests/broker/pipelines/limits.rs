@@ -74,7 +74,7 @@ async fn a_topic_shrinks_to_its_budget() {
         (pipeline.run("topic consume logs -n 1 -f %o") != "0").then_some(())
     })
     .expect("it applies");
-    let (start, end) = client.offset_bounds(&of).await.expect("the extent");
+    let (start, end) = client.offset_bounds(&of).await.expect("the offset bounds");
     assert!((50..=61).contains(&(end - start)), "{start}..{end}");
 }
 

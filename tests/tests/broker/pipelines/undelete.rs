@@ -18,7 +18,7 @@ fn assert_logged(pipeline: &mut Pipeline, message: &str, label: &str) {
 }
 
 #[tokio::test]
-async fn a_topic_returns_beside_its_successor_after_a_crash() {
+async fn a_topic_is_undeleted_beside_its_successor_after_a_crash() {
     let mut pipeline = Pipeline::start();
     pipeline.run("topic create logs -c retention.ms=3d");
     pipeline.write("logs", 10, 10).await;
@@ -76,7 +76,7 @@ async fn a_purge_leaves_no_file_and_protection_refuses_every_deletion() {
     pipeline.run("topic purge b -y");
     let is_gone =
         || (pipeline.subdirs("a-").is_empty() && pipeline.subdirs("b-").is_empty()).then_some(());
-    wait::until("the files to go", LIMIT, is_gone).expect("no file remains");
+    wait::until("the files to be deleted", LIMIT, is_gone).expect("no file remains");
 }
 
 /// The test undeletes with the request that the console sends, and not with a command.

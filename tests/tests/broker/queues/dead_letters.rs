@@ -123,7 +123,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
 /// Regression: the size of a dead letter was counted uncompressed, and a dead letter that seemed
 /// too large lost its content.
 #[tokio::test]
-async fn a_record_that_its_topic_took_compressed_arrives_whole() {
+async fn a_record_that_fits_only_when_compressed_is_dead_lettered_intact() {
     let queue = Queue::start(&[NAME, COPY]).await;
     queue.create_dead_letter_topic().await;
     let values = [vec![b'x'; 1_200_000], vec![b'y'; 20 << 20]];

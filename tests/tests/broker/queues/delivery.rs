@@ -121,7 +121,7 @@ async fn a_lock_expires_and_a_record_is_given_up_at_the_limit() {
 }
 
 #[tokio::test]
-async fn a_poison_record_costs_only_itself() {
+async fn a_poison_record_affects_no_other_record() {
     let queue = Queue::start(&[]).await;
     queue.write(40);
     let mut ada = queue.join("ada");

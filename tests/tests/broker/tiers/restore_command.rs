@@ -69,7 +69,7 @@ impl Fixture {
 }
 
 #[test]
-fn dev_comes_back_from_a_folder_and_a_second_restore_must_name_the_cluster() {
+fn dev_is_restored_from_a_folder_and_a_second_restore_must_name_the_cluster() {
     let fixture = Fixture::new();
     let keys = fixture.folder.keys();
     let plan = fixture.json("--dry-run");

@@ -33,7 +33,7 @@ fn retries_are_not_appended_while_most_replicas_are_down() {
         }
     });
     endurance.await_more(1_000, &mut shipping).expect("all brokers serve");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     let report = endurance.run("copies").expect("no acknowledged record is lost");
     println!("{report}{}", survivor.child().output_tail());
     let duplicates = report.split_whitespace().skip_while(|word| *word != "again").nth(1);

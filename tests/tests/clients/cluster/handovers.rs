@@ -33,14 +33,14 @@ const CYCLE: [Change; 6] = [
 ];
 
 #[test]
-fn each_planned_change_loses_and_doubles_nothing() {
+fn each_planned_change_loses_and_duplicates_nothing() {
     ship_through(CYCLE.len(), 0);
 }
 
 /// It also prints the pauses. `SAPWOOD_BINARY` selects another build to compare with.
 #[test]
 #[ignore = "soak tier"]
-fn two_hundred_planned_changes_lose_and_double_none_of_a_million_lines() {
+fn two_hundred_planned_changes_lose_and_duplicate_none_of_a_million_lines() {
     ship_through(200, 1_000_000);
 }
 
@@ -86,7 +86,7 @@ fn ship_through(changes: usize, lines_min: u32) {
         print_pauses(history, &times);
         anomalies.push((lost.len(), duplicated));
     }
-    assert_eq!(anomalies, [(0, 0); 2], "lost and doubled lines");
+    assert_eq!(anomalies, [(0, 0); 2], "lost and duplicated lines");
 }
 
 fn apply_change(cluster: &mut Cluster, change: Change, broker: usize) {

@@ -58,7 +58,7 @@ fn survives(kills: u32, stops: u32) {
     }
     println!("the longest pause was {:?} after a kill, {:?} after a stop", slowest[1], slowest[0]);
     endurance.run("commits").expect("no acknowledged commit is lost");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }
 
@@ -81,7 +81,7 @@ fn three_brokers_killed_at_once_lose_nothing() {
         });
     }
     endurance.await_more(100, &mut shipping).expect("records are acknowledged at the end");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }
 
@@ -107,7 +107,7 @@ fn a_single_broker_grows_into_a_cluster_that_survives_its_loss() {
     cluster.brokers[0].kill();
     endurance.await_more(100, &mut shipping).expect("the other brokers serve");
     cluster.brokers[0].restart().expect("the first broker restarts");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }
 
@@ -131,7 +131,7 @@ fn a_cluster_with_dedicated_controllers_survives_the_loss_of_one() {
     endurance.await_more(300, &mut shipping).expect("the other brokers serve");
     succeeds_in_time(&cluster, &["topic", "create", "another", "-p", "1", "-r", "2"]);
     cluster.brokers[0].restart().expect("the broker restarts");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }
 
@@ -151,6 +151,6 @@ fn a_leader_that_was_frozen_does_not_continue_as_leader() {
     signal::thaw(first);
     others.expect("the other brokers serve");
     endurance.await_more(200, &mut shipping).expect("all brokers serve");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }

@@ -115,7 +115,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     assert_eq!(granted.code, Some(0), "{granted:?}");
     // All clients now use the new listener. Replace the certificate while connections are open, and
     // change the brokers' SASL mechanism.
-    open.finish(&mut plaintext_process).expect("the client saw no faults");
+    open.finish(&mut plaintext_process).expect("the client saw no anomalies");
     authority.sign("broker", &hosts).expect("another certificate");
     change(&mut cluster, &mut [(&moved, &mut secured_process)], |properties| {
         properties
@@ -124,7 +124,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
             .set("listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config", SCRAM);
     });
     moved.run("commits").expect("no acknowledged commit is lost");
-    moved.finish(&mut secured_process).expect("the client saw no faults");
+    moved.finish(&mut secured_process).expect("the client saw no anomalies");
     moved.verify().expect("no acknowledged record is lost");
     open.verify().expect("no acknowledged record is lost");
 }

@@ -83,5 +83,5 @@ fn consumers_continue_after_an_unclean_election_has_lost_records() {
         run_cli(&scenario.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);
     let count = |word: &str| all.out.lines().filter(|line| line.starts_with(word)).count();
     assert_eq!([count("kept"), count("lost"), count("new")], [100, 0, 80], "{all:?}");
-    scenario.reader.finish(&mut reading).expect("the reader saw no faults");
+    scenario.reader.finish(&mut reading).expect("the reader saw no anomalies");
 }

@@ -41,6 +41,6 @@ fn survives(kills: u32) {
     }
     println!("{kills} kills; the slowest restart took {slowest:?}");
     endurance.await_more(100, &mut shipping).expect("records are acknowledged after the last kill");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
 }

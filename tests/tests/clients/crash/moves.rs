@@ -27,7 +27,7 @@ async fn no_record_is_lost_while_partitions_move_back_and_forth_and_the_broker_i
             disks.await_only_in(of, dir).await;
         }
     }
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     disks.broker.stop().expect("a clean shutdown");
     disks.broker.restart().expect("the broker restarts");
     endurance.verify().expect("every acknowledged record is there, once and in order");

@@ -30,7 +30,7 @@ fn a_torn_tail_is_truncated_and_everything_before_it_is_kept() {
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
     endurance.await_more(500, &mut shipping).expect("records are acknowledged");
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     broker.kill();
     for partition in 0..3 {
         tear(

@@ -1,7 +1,7 @@
 //! The test bench: runs each file of command lines (rows) against one broker, once with Kafka's
 //! tools and once with ours.
 
-use super::normal;
+use super::normalize;
 use super::row::{Row, row};
 use anyhow::{Context, Result, ensure};
 use sapwood_tests::fixtures::command_line::words;
@@ -81,9 +81,9 @@ impl Bench {
         let ours = self.run_rows(&rows, |name, words| self.script(name, words))?;
         ensure!(kafka.len() == ours.len(), "both tools must run the same commands");
         let differs = |((line, kafka), (_, ours)): ((String, ToolOutput), (String, ToolOutput))| {
-            let kafka = normal::of(&kafka);
-            let ours = normal::of(&ours);
-            (kafka != ours).then(|| format!("$ {line}\n{}", normal::diff(&kafka, &ours)))
+            let kafka = normalize::of(&kafka);
+            let ours = normalize::of(&ours);
+            (kafka != ours).then(|| format!("$ {line}\n{}", normalize::diff(&kafka, &ours)))
         };
         Ok(kafka.into_iter().zip(ours).filter_map(differs).collect())
     }

@@ -1,6 +1,6 @@
 //! A cluster of several nodes, with Kafka's tools and ours, whose output must match.
 
-use super::normal;
+use super::normalize;
 use sapwood_tests::fixtures::command_line::words;
 use sapwood_tests::peers::{KafkaTools, ToolOutput};
 use sapwood_tests::process::{Cluster, binary};
@@ -56,7 +56,7 @@ impl Harness {
         let ours = self.ours(name, line);
         let theirs = self.kafkas(name, line);
         let normal =
-            |out: &str| normal::of(&ToolOutput { code: 0, out: out.into(), err: String::new() });
+            |out: &str| normalize::of(&ToolOutput { code: 0, out: out.into(), err: String::new() });
         assert_eq!(normal(&ours), normal(&theirs), "{name} {line}");
         ours
     }

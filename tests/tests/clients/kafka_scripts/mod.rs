@@ -17,7 +17,7 @@
 //!                                {ac} for those of the broker's controller
 //! ```
 //!
-//! Standard error is compared too, except for log lines and stack traces. [`normal::of`] normalizes
+//! Standard error is compared too, except for log lines and stack traces. [`normalize::of`] normalizes
 //! what differs between runs. `SAPWOOD_TEST_BROKER=kafka` runs both sets of tools against Apache
 //! Kafka. `SAPWOOD_TEST_ONLY` selects one file.
 
@@ -25,7 +25,7 @@ mod bench;
 mod controllers;
 mod harness;
 mod moves;
-mod normal;
+mod normalize;
 mod row;
 mod transactions;
 
@@ -43,13 +43,13 @@ const SOAK_FILES: [&str; 7] = [
 ];
 
 #[test]
-fn our_applets_print_what_kafkas_own_tools_print() {
+fn the_applets_print_what_kafkas_own_tools_print() {
     compare(|file| !SOAK_FILES.contains(&file));
 }
 
 #[test]
 #[ignore = "slow: runs three hundred commands twice"]
-fn our_other_applets_print_what_kafkas_own_tools_print() {
+fn the_other_applets_print_what_kafkas_own_tools_print() {
     compare(|file| SOAK_FILES.contains(&file));
 }
 

@@ -11,31 +11,31 @@ use crate::migrate::assert_recommends;
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
-fn kafka_2_1_moves_in_while_leaders_die() {
+fn kafka_2_1_is_migrated_while_leaders_die() {
     migrate_from("2.1.1", "link");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
-fn kafka_2_8_moves_in_while_leaders_die() {
+fn kafka_2_8_is_migrated_while_leaders_die() {
     migrate_from("2.8.2", "link");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
-fn kafka_3_9_moves_in_while_leaders_die() {
+fn kafka_3_9_is_migrated_while_leaders_die() {
     migrate_from("3.9.1", "adopt");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
-fn kafka_4_0_moves_in_while_leaders_die() {
+fn kafka_4_0_is_migrated_while_leaders_die() {
     migrate_from("4.0.1", "adopt");
 }
 
 #[test]
 #[ignore = "slow: starts two brokers of Apache Kafka"]
-fn kafka_4_3_moves_in_while_leaders_die() {
+fn kafka_4_3_is_migrated_while_leaders_die() {
     migrate_from("4.3.1", "adopt");
 }
 

@@ -17,7 +17,7 @@ const PERMISSIONS: [&str; 5] = [
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
-fn users_acls_and_transactions_move_in_behind_a_fence() {
+fn users_acls_and_transactions_are_migrated_behind_a_fence() {
     let authority = Authority::new("ours").expect("an authority");
     let kafka = KafkaCluster::start_with(apache::VERSION, 1, |it| secure(it, &authority));
     let sapwood = Cluster::start_with(1, |_, properties| secure(properties, &authority));

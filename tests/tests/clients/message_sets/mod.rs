@@ -182,7 +182,7 @@ fn no_partition_starves_if_a_response_cannot_have_records_of_all() {
         starved.retain(|index| !served.contains(index));
         starved.is_empty().then_some(())
     });
-    served.expect("each partition gets a turn");
+    served.expect("each partition is served");
 }
 
 #[test]

@@ -326,7 +326,7 @@ fn only_the_user_whose_streams_fill_its_memory_pool_is_refused() {
         let page = ada.get("/topics/logs/download");
         (page.status == 429).then_some(page.body)
     };
-    let page = wait::until("a refusal", LIMIT, is_refused).expect("the account is limited");
+    let page = wait::until("a refusal", LIMIT, is_refused).expect("the memory pool is limited");
     assert!(page.contains("client.memory.max.bytes"), "{page}");
     follow(&root);
     assert_eq!(root.get("/metrics").status, 200);

@@ -219,7 +219,7 @@ async fn a_button_replays_the_dead_letters_that_the_page_counts() {
         .header("__dlq.errors.partition", "0")
         .header("__dlq.errors.offset", "0")
         .header("__dlq.errors.group", "workers");
-    client.write([dead_letter]).await.expect("a letter");
+    client.write([dead_letter]).await.expect("a dead letter");
     assert_fails(replay(), "Still to replay: 1");
     assert_fails(
         console_client.submit(path, &[("group", "workers"), ("skip", "1")]),

@@ -134,7 +134,7 @@ async fn the_broker_refuses_a_purge_without_the_permission() {
 }
 
 #[tokio::test]
-async fn the_careful_commands_need_no_request_for_each_topic() {
+async fn the_destructive_commands_need_no_request_for_each_topic() {
     let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
     let pipeline = Pipeline::start_with(|it| _ = it.set("http.listener", &http.to_string()));
     let names = |prefix: &str| Vec::from_iter((0..100).map(|at| format!("{prefix}{at}"))).join(" ");

@@ -200,7 +200,7 @@ fn ctrl_z_returns_the_terminal_to_the_shell_until_it_continues() {
 }
 
 #[test]
-fn the_keys_work_while_the_broker_hangs_and_the_figures_return_with_it() {
+fn the_keys_work_while_the_broker_hangs_and_the_figures_resume_when_it_recovers() {
     let mut pipeline = Pipeline::start();
     pipeline.run("topic create logs");
     let mut top = Top::of(&pipeline);

@@ -45,7 +45,7 @@ fn a_broker_that_has_missed_a_purge_erases_its_copy() {
             .all(|it| !it.file_name().to_string_lossy().starts_with("secret-"))
             .then_some(())
     };
-    wait::until("the copy to go", LIMIT, is_gone).expect("no file remains");
+    wait::until("the copy to be deleted", LIMIT, is_gone).expect("no file remains");
 }
 
 /// Regression test: a replica left the ISR while it opened its log, so the shortened one had no

@@ -83,7 +83,7 @@ impl OperatedQueue {
     }
 
     async fn produce(&self, records: impl IntoIterator<Item = Record>) {
-        self.client().write(records).await.expect("the letters");
+        self.client().write(records).await.expect("the dead letters");
     }
 
     /// Returns the committed jobs, by partition and offset.
@@ -104,7 +104,7 @@ impl OperatedQueue {
         let child =
             command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
         let has_begun = || (self.replay("--dry-run").0[0] < 3_000).then_some(());
-        wait::until("the first round", LIMIT, has_begun).expect("it is committed");
+        wait::until("the first transaction", LIMIT, has_begun).expect("it is committed");
         child
     }
 

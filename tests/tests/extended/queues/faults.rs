@@ -208,7 +208,7 @@ async fn a_damaged_leader_delivers_only_intact_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_is_confirmed_or_used_up_while_the_state_is_offline() {
+async fn nothing_is_confirmed_and_no_delivery_is_counted_while_the_state_is_offline() {
     let mut cluster = Cluster::start_with(3, |id, properties| {
         short_timeouts(id, properties);
         properties

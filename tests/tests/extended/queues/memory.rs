@@ -109,5 +109,5 @@ async fn a_tenant_is_charged_for_a_dead_letter_that_waits_for_its_topic() {
             .get("sapwood_memory_pool_bytes{category=\"requests\"}")
             .filter(|it| *it >= 500_000.0)
     };
-    wait::until("the charge", LIMIT, held).expect("the second letter holds it");
+    wait::until("the charge", LIMIT, held).expect("the second dead letter holds it");
 }

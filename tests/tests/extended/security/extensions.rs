@@ -133,7 +133,10 @@ fn the_extensions_that_list_resources_leave_out_those_without_permission() {
     let clients = secured.eve.call(0, &ListClients {}).content.expect("the clients");
     assert!(clients.iter().all(|client| client.principal == "User:eve"), "{clients:?}");
     let topics = |client: &mut RawClient| {
-        let facts = client.call(0, &DescribePipelines::default()).content.expect("the facts");
+        let facts = client
+            .call(0, &DescribePipelines::default())
+            .content
+            .expect("the response has content");
         (facts.topics.len(), facts.is_restricted)
     };
     assert_eq!([topics(&mut secured.root), topics(&mut secured.eve)], [(1, false), (0, true)]);
@@ -181,7 +184,10 @@ fn a_request_for_the_writes_to_some_topics_gets_no_others() {
     }
     let request =
         DescribePipelines { topics: ["logs", "missing", "logs"].map(String::from).into() };
-    let facts = RawClient::connect(broker.address()).call(0, &request).content.expect("the facts");
+    let facts = RawClient::connect(broker.address())
+        .call(0, &request)
+        .content
+        .expect("the response has content");
     assert_eq!(Vec::from_iter(facts.topics.iter().map(|topic| topic.topic.as_str())), ["logs"]);
 }
 

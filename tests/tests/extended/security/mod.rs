@@ -2,14 +2,14 @@
 
 mod cluster_file;
 mod controllers;
+mod expensive_work;
 mod extensions;
 mod limits;
 mod names;
-mod partial;
+mod partial_permissions;
 mod renewal;
 mod secure;
 mod truststores;
-mod work;
 
 use std::time::Duration;
 

@@ -139,7 +139,7 @@ async fn a_tombstone_stays_until_the_store_has_it() {
     let tiered = start(&folder).await;
     let log = &tiered.log;
     let away = folder.root().with_file_name("away");
-    fs::rename(folder.root(), &away).expect("the store goes away");
+    fs::rename(folder.root(), &away).expect("the store is made unavailable");
     delete(log, "gone").await;
     let deleted = Offset(log.offset(LATEST));
     for _ in 0..3 {

@@ -109,7 +109,7 @@ async fn no_backup_is_good_until_the_only_copy_is_put_back() {
 }
 
 #[tokio::test]
-async fn the_advice_for_a_remote_segment_that_is_lost_for_good_keeps_all_other_records() {
+async fn the_advice_for_a_remote_segment_that_is_permanently_lost_keeps_all_other_records() {
     let folder = TempStore::create();
     let tiered = Tiered::with_local_retention(&folder);
     let lost = folder.remote_segment_names()[2];

@@ -112,12 +112,12 @@ async fn a_missing_or_damaged_remote_segment_is_a_retriable_error_until_it_is_tr
 }
 
 #[tokio::test]
-async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
+async fn an_unavailable_store_blocks_no_produce_and_costs_no_record() {
     let folder = TempStore::create();
     let tiered = Tiered::with_history(&folder);
     let log = &tiered.log;
     let away = folder.root().with_file_name("away");
-    fs::rename(folder.root(), &away).expect("the store goes away");
+    fs::rename(folder.root(), &away).expect("the store is made unavailable");
     log.write(HISTORY..2 * HISTORY);
     log.run("topic alter logs -c local.retention.ms=1");
     log.await_retention().await;
@@ -133,20 +133,22 @@ async fn a_store_that_is_away_blocks_no_produce_and_costs_no_record() {
 }
 
 #[test]
-fn a_search_by_time_finds_a_local_record_while_the_store_is_away() {
+fn a_search_by_time_finds_a_local_record_while_the_store_is_unavailable() {
     let folder = TempStore::create();
     let mut tiered = Tiered::with_local_retention(&folder);
-    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    fs::rename(folder.root(), folder.root().with_file_name("away"))
+        .expect("the store is made unavailable");
     // A new leader does not know the times of the remote segments.
     tiered.crash_and_restart();
     assert_eq!(tiered.log.offset(tiered.log.time_of(HISTORY + 5)), HISTORY + 5);
 }
 
 #[test]
-fn the_tools_name_the_records_that_the_store_withholds() {
+fn the_tools_name_the_records_that_the_store_cannot_serve() {
     let folder = TempStore::create();
     let tiered = Tiered::with_history(&folder);
-    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    fs::rename(folder.root(), folder.root().with_file_name("away"))
+        .expect("the store is made unavailable");
     assert_unavailable(&tiered.log, 0);
     for command in ["consume logs -e", "consume logs -n 1", "dump logs"] {
         let words = format!("topic {command} --timeout 3s");

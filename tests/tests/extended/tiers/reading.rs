@@ -16,7 +16,7 @@ use super::log::{Log, value_of};
 use super::{END, HISTORY, LIMIT, Tiered};
 
 #[tokio::test]
-async fn a_topic_many_times_its_local_tail_is_read_in_order_before_and_after_a_crash() {
+async fn a_topic_many_times_its_local_log_is_read_in_order_before_and_after_a_crash() {
     let folder = TempStore::create();
     let mut tiered = Tiered::start(&folder);
     let local_limits = "-c segment.bytes=1048576 -c local.retention.bytes=1048576";

@@ -43,7 +43,7 @@ fn await_lag(log: &Log) -> Value {
     let described = || Some(json(log, "topic describe logs")[0].clone());
     let has_lag = |topic: &Value| topic["upload_lag_bytes"].as_i64() > Some(0);
     wait::until_slowly("the upload lag", LIMIT, || described().filter(has_lag))
-        .expect("the incremental segment waits")
+        .expect("records wait for their upload")
 }
 
 #[test]
@@ -116,7 +116,8 @@ fn doctor_tests_the_store_and_names_what_is_wrong() {
     await_finding(log, "foreign backups", "warning", "of another cluster");
     drop(second);
 
-    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    fs::rename(folder.root(), folder.root().with_file_name("away"))
+        .expect("the store is made unavailable");
     await_finding(log, STORE, "error", "cannot write file://");
 }
 

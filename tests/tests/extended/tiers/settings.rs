@@ -37,7 +37,8 @@ async fn a_topic_that_is_only_backed_up_keeps_its_local_log() {
 
     let offsets = [EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD].map(|it| log.offset(it));
     assert_eq!(offsets, [0, -1, -1]);
-    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    fs::rename(folder.root(), folder.root().with_file_name("away"))
+        .expect("the store is made unavailable");
     log.assert_has(0..HISTORY).await;
 }
 

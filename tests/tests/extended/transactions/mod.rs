@@ -1,4 +1,4 @@
 //! Transactions in clusters that lose brokers.
 
 mod bank;
-mod lost;
+mod lost_broker;

@@ -138,7 +138,7 @@ async fn a_reassignment_to_a_lagging_replica_survives_the_loss_of_one_copy() {
     client.admin().reassign(&moves).await.expect("the reassignments are accepted");
     let second = cluster.brokers[0].properties().log_dir().join("logs-1");
     let is_deleted = || (!second.exists()).then_some(());
-    wait::until("the old replica to go", LIMIT, is_deleted).expect("in time");
+    wait::until("the old replica to be deleted", LIMIT, is_deleted).expect("in time");
     cluster.brokers[1].kill();
     let subdir = cluster.brokers[1].properties().log_dir().join("logs-0");
     fs::remove_dir_all(subdir).expect("remove the partition's directory");

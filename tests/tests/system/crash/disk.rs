@@ -38,7 +38,7 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
     let disk = LoopFs::mount(192).expect("a disk");
     let data = disk.path().join("data");
     let broker = Sapwood::start_with(|properties| {
-        let healthy = properties.dir().join("well").display().to_string();
+        let healthy = properties.dir().join("healthy").display().to_string();
         properties.set("log.dirs", &format!("{healthy},{}", data.display()));
     })
     .expect("a broker with two disks");
@@ -73,7 +73,7 @@ static FAILING: OnceLock<PathBuf> = OnceLock::new();
 
 fn on_two_disks(id: usize, properties: &mut Properties) {
     if let Some(failing) = FAILING.get().filter(|_| id == 1) {
-        let healthy = properties.dir().join("well").display().to_string();
+        let healthy = properties.dir().join("healthy").display().to_string();
         properties.set("log.dirs", &format!("{healthy},{}", failing.display()));
     }
 }

@@ -31,7 +31,7 @@ fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
         let topic = disk.path().join("data").join(format!("made-{cut}-0"));
         assert!(topic.exists(), "a topic whose creation was acknowledged is missing");
     }
-    endurance.finish(&mut shipping).expect("the client saw no faults");
+    endurance.finish(&mut shipping).expect("the client saw no anomalies");
     endurance.verify().expect("no acknowledged record is lost");
     broker.stop().expect("a clean shutdown");
 }

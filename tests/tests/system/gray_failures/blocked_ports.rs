@@ -9,7 +9,7 @@ use super::{Probe, controller_first, soon};
 /// Previously, the controller missed the heartbeats of all healthy brokers, and fenced them.
 #[test]
 fn an_unreachable_controller_loses_its_partitions_and_fences_no_broker() {
-    let lab = Lab::start(3, short_timeouts).expect("a lab");
+    let lab = Lab::start(3, short_timeouts).expect("the cluster starts");
     let [faulty, second, third] = controller_first(&lab);
     let probe = Probe::via(&lab, second);
     probe.create("there", 3, &[faulty, second, third]);

@@ -12,7 +12,7 @@ const HEALTHY: Host = Host(2);
 /// Previously, only an append noticed the failure, so the replica counted as complete.
 #[test]
 fn idle_replicas_on_a_failed_disk_neither_lead_nor_replace_good_copies() {
-    let mut lab = Lab::start(3, with_one_data_disk).expect("a lab");
+    let mut lab = Lab::start(3, with_one_data_disk).expect("the cluster starts");
     let probe = Probe::via(&lab, HEALTHY);
     probe.create("idle", 3, &[FAULTY, HEALTHY, Host(3)]);
     probe.await_health();

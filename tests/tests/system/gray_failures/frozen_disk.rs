@@ -53,7 +53,7 @@ fn fail_over(lab: &mut Lab, probe: &Probe, faulty: Host, group: &str) -> Vec<Tcp
 /// Previously, appends blocked all network threads, which also served the controller listener.
 #[test]
 fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
-    let mut lab = Lab::start(3, with_two_data_disks).expect("a lab");
+    let mut lab = Lab::start(3, with_two_data_disks).expect("the cluster starts");
     let nodes = controller_first(&lab);
     let [faulty, second, third] = nodes;
     let probe = Probe::via(&lab, second);
@@ -89,7 +89,7 @@ fn a_frozen_disk_stops_neither_the_controller_nor_the_other_disk() {
 
 #[test]
 fn a_node_whose_only_data_disk_is_frozen_responds_and_stays_unfenced() {
-    let mut lab = Lab::start(3, with_one_data_disk).expect("a lab");
+    let mut lab = Lab::start(3, with_one_data_disk).expect("the cluster starts");
     let nodes = controller_first(&lab);
     let [faulty, second, _] = nodes;
     let probe = Probe::via(&lab, second);

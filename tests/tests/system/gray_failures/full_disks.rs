@@ -43,7 +43,7 @@ fn drain(probe: &Probe, records: i32) -> i32 {
 /// Previously, `__consumer_offsets` lost its ISR, and space returned minutes after the trim.
 #[test]
 fn a_group_drains_three_full_disks_and_writes_resume_after_a_trim() {
-    let lab = Lab::start(3, |_, _| ()).expect("a lab");
+    let lab = Lab::start(3, |_, _| ()).expect("the cluster starts");
     let probe = Probe::via(&lab, Host(1));
     probe.run("topic create logs --replica-assignment 1:2:3,2:3:1,3:1:2");
     probe.await_writes(TOPIC, 3);
@@ -75,7 +75,7 @@ fn a_group_drains_three_full_disks_and_writes_resume_after_a_trim() {
 /// Previously, the follower stopped fetching, and so never learned the new log start offset.
 #[test]
 fn a_lower_retention_frees_the_full_disk_of_a_follower() {
-    let lab = Lab::start(3, |_, _| ()).expect("a lab");
+    let lab = Lab::start(3, |_, _| ()).expect("the cluster starts");
     let probe = Probe::via(&lab, Host(1));
     probe.create(TOPIC, 1, &[1, 2, 3].map(Host));
     let record = requests::produce(TOPIC, 0, "old", RECORD_BYTES);
@@ -104,7 +104,7 @@ fn a_lower_retention_frees_the_full_disk_of_a_follower() {
 /// for a rewrite.
 #[test]
 fn a_trim_names_the_offset_that_frees_a_full_disk() {
-    let lab = Lab::start(1, |_, _| ()).expect("a lab");
+    let lab = Lab::start(1, |_, _| ()).expect("the cluster starts");
     let probe = Probe::via(&lab, Host(1));
     let disk = &lab.machines[0].disk;
     probe.create(TOPIC, 1, &[Host(1)]);

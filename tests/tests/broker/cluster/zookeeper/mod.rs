@@ -191,7 +191,7 @@ fn the_tutorials_command_works_as_typed_with_and_without_the_service() {
         let everywhere = properties.get("listeners").replace(&host.ip().to_string(), "0.0.0.0");
         properties.set("listeners", &everywhere).set("zookeeper.listener", "0.0.0.0:2181");
     });
-    let mut lab = lab.expect("a lab");
+    let mut lab = lab.expect("the cluster starts");
     let machine = &mut lab.machines[0];
     let dir = TempDir::new().expect("a directory");
     CmdOutput::by_sapwood(&["install-shims", &dir.path().display().to_string()]).expect("shims");

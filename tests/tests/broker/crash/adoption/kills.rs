@@ -62,7 +62,7 @@ fn a_killed_adoption_is_complete_or_can_be_repeated() {
 /// every single change.
 #[test]
 #[ignore = "slow: starts three nodes dozens of times, under strace"]
-fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {
+fn three_nodes_that_are_killed_again_and_again_form_their_cluster() {
     let dir = TempDir::new().expect("a directory");
     let nodes = three_nodes(&dir);
     for node in nodes.iter() {
@@ -72,7 +72,7 @@ fn three_nodes_that_are_killed_again_and_again_found_their_cluster() {
         let launch = |node: &Properties| Sapwood::launch(node, killed_at("fsync,fdatasync", nth));
         let mut children: Vec<Child> =
             nodes.iter().map(|node| launch(node).expect("strace is installed")).collect();
-        let is_bootstrapped = wait::until("a kill, or the founding", LIMIT, || {
+        let is_bootstrapped = wait::until("a kill, or the bootstrap", LIMIT, || {
             for child in &mut children {
                 if let Some(status) = child.ended() {
                     assert_eq!(status.code(), None, "at sync {nth}: {}", child.output_tail());

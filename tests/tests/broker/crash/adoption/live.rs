@@ -178,54 +178,54 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn one_node_of_kafka_3_3_moves_in_and_out_twice() {
+fn one_node_of_kafka_3_3_is_adopted_and_released_twice() {
     there_and_back_twice("3.3.2", &[COMBINED], Quorum::Static);
 }
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn one_node_of_kafka_3_9_moves_in_and_out_twice() {
+fn one_node_of_kafka_3_9_is_adopted_and_released_twice() {
     there_and_back_twice("3.9.1", &[COMBINED], Quorum::Dynamic);
 }
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn one_node_of_kafka_4_0_moves_in_and_out_twice() {
+fn one_node_of_kafka_4_0_is_adopted_and_released_twice() {
     there_and_back_twice("4.0.1", &[COMBINED], Quorum::Static);
 }
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn one_node_of_kafka_4_3_moves_in_and_out_twice() {
+fn one_node_of_kafka_4_3_is_adopted_and_released_twice() {
     there_and_back_twice("4.3.1", &[COMBINED], Quorum::Dynamic);
 }
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn one_node_of_kafka_4_4_moves_in_and_out_twice() {
+fn one_node_of_kafka_4_4_is_adopted_and_released_twice() {
     there_and_back_twice("4.4.0", &[COMBINED], Quorum::Dynamic);
 }
 
 #[test]
 #[ignore = "slow: starts three nodes of Kafka three times"]
-fn three_nodes_of_kafka_3_3_move_in_and_out_twice() {
+fn three_nodes_of_kafka_3_3_are_adopted_and_released_twice() {
     there_and_back_twice("3.3.2", &["broker", "broker", "controller"], Quorum::Static);
 }
 
 #[test]
 #[ignore = "slow: starts three nodes of Kafka three times"]
-fn three_nodes_of_kafka_3_9_move_in_and_out_twice() {
+fn three_nodes_of_kafka_3_9_are_adopted_and_released_twice() {
     there_and_back_twice("3.9.1", &[COMBINED; 3], Quorum::Static);
 }
 
 #[test]
 #[ignore = "slow: starts three nodes of Kafka three times"]
-fn three_nodes_of_kafka_4_0_move_in_and_out_twice() {
+fn three_nodes_of_kafka_4_0_are_adopted_and_released_twice() {
     there_and_back_twice("4.0.1", &["broker", "broker", "controller"], Quorum::Dynamic);
 }
 
 #[test]
 #[ignore = "slow: starts three nodes of Kafka three times"]
-fn three_nodes_of_kafka_4_3_move_in_and_out_twice() {
+fn three_nodes_of_kafka_4_3_are_adopted_and_released_twice() {
     there_and_back_twice("4.3.1", &[COMBINED; 3], Quorum::Dynamic);
 }

@@ -94,7 +94,7 @@ async fn adopted_groups_continue_where_kafka_left_them() {
 }
 
 #[tokio::test]
-async fn a_release_lists_what_ends_and_refuses_a_kafka_that_cannot_continue_the_groups() {
+async fn a_release_lists_the_lost_features_and_refuses_a_kafka_that_cannot_continue_the_groups() {
     let (mut broker, client, jobs) = with_jobs().await;
     // The topic does not exist, so the dead letter waits.
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "dlq.missing")).await;

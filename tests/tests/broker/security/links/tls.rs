@@ -96,7 +96,7 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
 
 #[test]
 #[ignore = "slow: switches"]
-fn producers_and_groups_move_in_over_tls() {
+fn producers_and_groups_are_migrated_over_tls() {
     let dir = tempfile::tempdir().expect("a directory");
     let authority = Authority::new("ours").expect("an authority");
     let file = dir.path().join("link");

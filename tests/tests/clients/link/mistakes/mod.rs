@@ -3,7 +3,7 @@
 
 mod access;
 mod comparison;
-mod handover;
+mod group_offsets;
 mod producer_ids;
 
 use sapwood_tests::peers::apache::ApacheKafka;

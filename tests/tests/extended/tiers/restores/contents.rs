@@ -190,7 +190,8 @@ async fn a_compacted_topic_is_restored_to_the_disk_without_its_deleted_keys() {
     old.lose();
 
     let (new, _) = Tiered::restored(&folder, "");
-    fs::rename(folder.root(), folder.root().with_file_name("away")).expect("the store goes away");
+    fs::rename(folder.root(), folder.root().with_file_name("away"))
+        .expect("the store is made unavailable");
     assert_eq!(new.log.offset(LATEST), HISTORY + 3);
     assert!(table(&new.log).await.0 == before);
 }

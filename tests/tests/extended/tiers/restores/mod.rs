@@ -2,9 +2,9 @@
 
 mod advice;
 mod contents;
-mod neighbours;
 mod only_copy;
 mod refusals;
+mod shared_store;
 mod transactions;
 
 use std::collections::BTreeMap;

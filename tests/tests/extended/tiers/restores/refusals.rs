@@ -61,7 +61,7 @@ async fn a_repeated_command_keeps_the_new_records_and_needs_no_store() {
     new.broker.kill();
 
     let away = folder.root().with_file_name("away");
-    fs::rename(folder.root(), &away).expect("the store goes away");
+    fs::rename(folder.root(), &away).expect("the store is made unavailable");
     assert_eq!(restore(new.broker.properties(), &options)["was_restored_before"], true);
     fs::rename(&away, folder.root()).expect("the store returns");
     new.broker.restart().expect("the broker restarts");

@@ -1,4 +1,4 @@
-//! Sloppy requests: empty lists and strings, repeated items and odd flags. The expected errors are
+//! Unusual requests: empty lists and strings, repeated items and odd flags. The expected errors are
 //! those of Kafka 4.4.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-"""Sends sloppy requests of every API to Kafka and to Sapwood, and prints all differences that accepted.txt does not explain.
+"""Sends unusual requests of every API to Kafka and to Sapwood, and prints all differences that accepted.txt does not explain.
 
 Usage: compare.py KAFKA-CLIENTS-JAR KAFKA-ADDRESS SAPWOOD-ADDRESS. Both brokers must be new.
 """
@@ -75,8 +75,8 @@ class Broker:
     def requests(self, api, version):
         """Returns the requests by the name of their case. Each call uses new names for groups and topics."""
         schema, request = self.ordinary(api, version)
-        sloppy = {f"{api} v{version} {path} {change}": new for path, change, new in cases.changes(schema, schema.message, request)}
-        return {f"{api} v{version} - ordinary": request} | sloppy
+        unusual = {f"{api} v{version} {path} {change}": new for path, change, new in cases.changes(schema, schema.message, request)}
+        return {f"{api} v{version} - ordinary": request} | unusual
 
     def outcomes(self, api, version):
         for case in self.requests(api, version):

@@ -1,4 +1,4 @@
-"""An ordinary request for each API, and the sloppy requests that differ from it in one field."""
+"""An ordinary request for each API, and the unusual requests that differ from it in one field."""
 
 import struct
 
@@ -94,7 +94,7 @@ def plain(field, known):
 
 
 def changes(schema, parent, value):
-    """Yields the path of a field, the name of a sloppy change, and the struct with that change."""
+    """Yields the path of a field, the name of an unusual change, and the struct with that change."""
     for field in schema.members(parent):
         name = field["name"]
         old = value[name]

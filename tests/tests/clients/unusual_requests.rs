@@ -1,5 +1,5 @@
-//! Compares the meaning of sloppy requests with Apache Kafka. The cases and the accepted
-//! differences are in `tests/peers/sloppy`.
+//! Compares the meaning of unusual requests with Apache Kafka. The cases and the accepted
+//! differences are in `tests/peers/unusual_requests`.
 
 use std::process::Command;
 use std::time::Duration;
@@ -24,13 +24,13 @@ fn configure(properties: &mut Properties) {
 }
 
 #[test]
-fn sloppy_requests_mean_the_same_as_in_kafka_except_for_the_listed_differences() -> Result<()> {
+fn unusual_requests_mean_the_same_as_in_kafka_except_for_the_listed_differences() -> Result<()> {
     let kafka = ApacheKafka::start_with(configure)?;
     let sapwood = Sapwood::start_with(configure)?;
     let mut python = Command::new("python3");
     python
         .arg("-B")
-        .arg(workspace().join("tests/peers/sloppy/compare.py"))
+        .arg(workspace().join("tests/peers/unusual_requests/compare.py"))
         .arg(apache::jars()?.join(format!("kafka-clients-{}.jar", apache::VERSION)))
         .arg(kafka.properties().address().to_string())
         .arg(sapwood.address().to_string());

@@ -1,4 +1,4 @@
-//! The picture in the README, taken from the demo.
+//! The screenshot in the README, taken from the demo.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const CHART_PERIOD: Duration = Duration::from_secs(300);
 /// With `SAPWOOD_REGENERATE`, it replaces `docs/console.png`.
 #[test]
 #[ignore = "slow: waits until the charts have a shape"]
-fn the_picture_of_the_readme_shows_records_and_lag() {
+fn the_screenshot_of_the_readme_shows_records_and_lag() {
     let picture = match std::env::var_os("SAPWOOD_REGENERATE") {
         Some(_) => workspace().join("docs/console.png"),
         None => target_dir().join("console/readme.png"),
@@ -22,6 +22,6 @@ fn the_picture_of_the_readme_shows_records_and_lag() {
     let demo = laptop.start("dev --demo");
     wait::pause(CHART_PERIOD);
     browser.arg(demo.banner_value("console")).arg(picture);
-    run_checked("the browser", &mut browser, Duration::from_secs(300)).expect("a picture");
+    run_checked("the browser", &mut browser, Duration::from_secs(300)).expect("a screenshot");
     demo.stop();
 }
