@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shortcut_never_overestimates_the_edit_distance() {
+    fn the_lower_bound_never_exceeds_the_edit_distance() {
         let names =
             ["", "retention.ms", "retnetion.ms", "retention.bytes", "segment.ms", "ünï", "zzz"];
         for one in names {

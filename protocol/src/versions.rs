@@ -5,9 +5,9 @@
 //! headers). A broker serves a subset of these versions, which its own list of APIs defines.
 //!
 //! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses,
-//! so it is wrong where the versions of requests differ. Rows marked `own` include versions that
-//! the crate's codec lacks: their bodies are in `codec/own`. Rows marked `layout` have structs of
-//! our own, with a derived codec. A test encodes and decodes every version of every row.
+//! so it is wrong where the versions of requests differ. Rows marked `manual` include versions that
+//! the crate's codec lacks: their bodies are in `codec/manual`. Rows marked `layout` have structs
+//! of our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
 //! After changing a row, run `protocol/generate-schemas` to update the validator.
 
@@ -22,10 +22,10 @@ macro_rules! with_apis {
         $then! {
             Produce: ProduceRequest => ProduceResponse, 0..=13, flexible from 9, shared;
             Fetch: FetchRequest => FetchResponse, 0..=18, flexible from 12, shared;
-            ListOffsets: ListOffsetsRequest => ListOffsetsResponse, 0..=11, flexible from 6, own;
+            ListOffsets: ListOffsetsRequest => ListOffsetsResponse, 0..=11, flexible from 6, manual;
             Metadata: MetadataRequest => MetadataResponse, 0..=13, flexible from 9, plain;
-            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 0..=10, flexible from 8, own;
-            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 0..=10, flexible from 6, own;
+            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 0..=10, flexible from 8, manual;
+            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 0..=10, flexible from 6, manual;
             FindCoordinator: FindCoordinatorRequest => FindCoordinatorResponse, 0..=6, flexible from 3, plain;
             JoinGroup: JoinGroupRequest => JoinGroupResponse, 0..=9, flexible from 6, plain;
             Heartbeat: HeartbeatRequest => HeartbeatResponse, 0..=4, flexible from 4, plain;
@@ -34,7 +34,7 @@ macro_rules! with_apis {
             DescribeGroups: DescribeGroupsRequest => DescribeGroupsResponse, 0..=6, flexible from 5, plain;
             ListGroups: ListGroupsRequest => ListGroupsResponse, 0..=5, flexible from 3, plain;
             SaslHandshake: SaslHandshakeRequest => SaslHandshakeResponse, 0..=1, flexible from NEVER, plain;
-            ApiVersions: ApiVersionsRequest => ApiVersionsResponse, 0..=5, flexible from 3, own;
+            ApiVersions: ApiVersionsRequest => ApiVersionsResponse, 0..=5, flexible from 3, manual;
             CreateTopics: CreateTopicsRequest => CreateTopicsResponse, 0..=7, flexible from 5, plain;
             DeleteTopics: DeleteTopicsRequest => DeleteTopicsResponse, 0..=6, flexible from 4, plain;
             DeleteRecords: DeleteRecordsRequest => DeleteRecordsResponse, 0..=2, flexible from 2, plain;
@@ -43,7 +43,7 @@ macro_rules! with_apis {
             AddPartitionsToTxn: AddPartitionsToTxnRequest => AddPartitionsToTxnResponse, 0..=5, flexible from 3, plain;
             AddOffsetsToTxn: AddOffsetsToTxnRequest => AddOffsetsToTxnResponse, 0..=4, flexible from 3, plain;
             EndTxn: EndTxnRequest => EndTxnResponse, 0..=5, flexible from 3, plain;
-            WriteTxnMarkers: WriteTxnMarkersRequest => WriteTxnMarkersResponse, 1..=2, flexible from 1, own;
+            WriteTxnMarkers: WriteTxnMarkersRequest => WriteTxnMarkersResponse, 1..=2, flexible from 1, manual;
             TxnOffsetCommit: TxnOffsetCommitRequest => TxnOffsetCommitResponse, 0..=5, flexible from 3, plain;
             DescribeAcls: DescribeAclsRequest => DescribeAclsResponse, 0..=3, flexible from 2, plain;
             CreateAcls: CreateAclsRequest => CreateAclsResponse, 0..=3, flexible from 2, plain;
@@ -51,14 +51,14 @@ macro_rules! with_apis {
             DescribeConfigs: DescribeConfigsRequest => DescribeConfigsResponse, 0..=4, flexible from 4, plain;
             AlterConfigs: AlterConfigsRequest => AlterConfigsResponse, 0..=2, flexible from 2, plain;
             AlterReplicaLogDirs: AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 0..=2, flexible from 2, plain;
-            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 0..=5, flexible from 2, own;
+            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 0..=5, flexible from 2, manual;
             SaslAuthenticate: SaslAuthenticateRequest => SaslAuthenticateResponse, 0..=2, flexible from 2, plain;
             CreatePartitions: CreatePartitionsRequest => CreatePartitionsResponse, 0..=3, flexible from 2, plain;
             CreateDelegationToken: CreateDelegationTokenRequest => CreateDelegationTokenResponse, 0..=3, flexible from 2, plain;
             RenewDelegationToken: RenewDelegationTokenRequest => RenewDelegationTokenResponse, 0..=2, flexible from 2, plain;
             ExpireDelegationToken: ExpireDelegationTokenRequest => ExpireDelegationTokenResponse, 0..=2, flexible from 2, plain;
             DescribeDelegationToken: DescribeDelegationTokenRequest => DescribeDelegationTokenResponse, 0..=3, flexible from 2, plain;
-            DeleteGroups: DeleteGroupsRequest => DeleteGroupsResponse, 0..=3, flexible from 2, own;
+            DeleteGroups: DeleteGroupsRequest => DeleteGroupsResponse, 0..=3, flexible from 2, manual;
             ElectLeaders: ElectLeadersRequest => ElectLeadersResponse, 0..=2, flexible from 2, plain;
             IncrementalAlterConfigs: IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse, 0..=1, flexible from 1, plain;
             AlterPartitionReassignments: AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse, 0..=1, flexible from 0, plain;

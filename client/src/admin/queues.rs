@@ -93,7 +93,7 @@ impl Queues {
         }
         if group.members.is_empty() {
             reasons
-                .push((None, "The group has no members, so nobody receives its records.".into()));
+                .push((None, "The group has no members, so its records are not delivered.".into()));
         } else if group.members.iter().all(|member| member.assignment.is_empty()) {
             reasons.push((None, "No member has a partition. Their topics do not exist, or are still being initialized.".into()));
         }

@@ -95,7 +95,7 @@ mod tests {
             polls += 1;
             assert!(polls < 20, "it never comes");
         }
-        assert_eq!(calls, 1, "it was asked once, in {polls} polls");
+        assert_eq!(calls, 1, "one request was sent in {polls} polls");
     }
 
     #[tokio::test(start_paused = true)]

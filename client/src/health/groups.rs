@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use protocol::extension::{Backlog, CommitWait, LagTrend, Pipelines};
 
+use super::display;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
-use super::words;
 use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 
 /// The time without a further loss after which a group that reads again counts as recovered.
@@ -34,7 +34,7 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
 /// Returns the problem of a group whose consumer waits for each commit before it goes on.
 pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
     let CommitWait { commits_per_second, percent, .. } = wait;
-    let subject = words::name(&wait.group);
+    let subject = display::name(&wait.group);
     let cause = format!(
         "Group {subject} is limited by its commits: a consumer waits for {commits_per_second} a second, {percent}% of its time."
     );
@@ -81,7 +81,7 @@ fn is_losing(backlog: &Backlog) -> bool {
 }
 
 fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem {
-    let subject = words::name(&backlog.group);
+    let subject = display::name(&backlog.group);
     let (statement, advice) = match kind {
         ProblemKind::DeletedUnread => loss(backlog),
         _ => lack_of_progress(backlog),
@@ -93,15 +93,15 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
 
 /// Returns the statement about deleted records, and the advice.
 fn loss(backlog: &Backlog) -> (String, String) {
-    let records = words::records(backlog.deleted_unread);
-    let topic = words::name(&backlog.topic);
+    let records = display::records(backlog.deleted_unread);
+    let topic = display::name(&backlog.topic);
     if !is_losing(backlog) {
-        let ago = words::duration(backlog.lost_ms.unwrap_or(0));
+        let ago = display::duration(backlog.lost_ms.unwrap_or(0));
         let advice = "It has moved past the gap. If you need those records, send them again from their source.";
         return (format!("lost {records} of topic {topic} {ago} ago"), advice.into());
     }
-    let group = words::argument(&backlog.group, "GROUP");
-    let topic_word = words::argument(&backlog.topic, "TOPIC");
+    let group = display::argument(&backlog.group, "GROUP");
+    let topic_word = display::argument(&backlog.topic, "TOPIC");
     let remedy = match backlog.members {
         0 => format!(
             "Start its consumers, or accept the loss with `sapwood group seek {group} --topics {topic_word} --to start --execute`."
@@ -117,9 +117,9 @@ fn loss(backlog: &Backlog) -> (String, String) {
 
 /// Returns the statement about a group without progress, and the advice.
 fn lack_of_progress(backlog: &Backlog) -> (String, String) {
-    let topic = words::name(&backlog.topic);
-    let stalled = words::duration(backlog.stalled_ms);
-    let group = words::argument(&backlog.group, "GROUP");
+    let topic = display::name(&backlog.topic);
+    let stalled = display::duration(backlog.stalled_ms);
+    let group = display::argument(&backlog.group, "GROUP");
     let find = format!("`sapwood group describe {group}` shows the members; read their logs.");
     let (statement, remedy) = match backlog {
         Backlog { members: 0, .. } => (
@@ -151,9 +151,9 @@ fn lack_of_progress(backlog: &Backlog) -> (String, String) {
         _ => (format!("is stuck: it has made no progress in topic {topic} for {stalled}"), find),
     };
     let expiry = backlog.expires_ms.map_or_else(String::new, |ms| {
-        format!(", and retention deletes the oldest in {}", words::duration(ms))
+        format!(", and retention deletes the oldest in {}", display::duration(ms))
     });
-    (statement, format!("Its lag is {}{expiry}. {remedy}", words::records(backlog.lag)))
+    (statement, format!("Its lag is {}{expiry}. {remedy}", display::records(backlog.lag)))
 }
 
 /// Returns the remedy for a group without members. Deleting the position of a replay would repeat
@@ -162,11 +162,11 @@ fn restart_or_delete(group: &str) -> String {
     match group.strip_suffix(POSITION_SUFFIX) {
         Some(queue) => format!(
             "If these are dead letters, `sapwood queue replay {}` writes them back. Otherwise, start its consumers.",
-            words::argument(queue, "GROUP")
+            display::argument(queue, "GROUP")
         ),
         None => format!(
             "Start its consumers. If it is no longer needed, run `sapwood group delete {}`.",
-            words::argument(group, "GROUP")
+            display::argument(group, "GROUP")
         ),
     }
 }
@@ -175,7 +175,7 @@ fn restart_or_delete(group: &str) -> String {
 fn resume_or_delete_offsets(backlog: &Backlog) -> String {
     format!(
         "No member reads the topic. Start one, or delete the offsets with `sapwood group delete-offsets {} --topics {}`.",
-        words::argument(&backlog.group, "GROUP"),
-        words::argument(&backlog.topic, "TOPIC"),
+        display::argument(&backlog.group, "GROUP"),
+        display::argument(&backlog.topic, "TOPIC"),
     )
 }

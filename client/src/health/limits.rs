@@ -3,9 +3,9 @@
 
 use protocol::extension::{Limit, LimitUsage, Pipelines};
 
+use super::display;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
-use super::words;
 use crate::wording::grouped;
 
 /// Returns a problem for each limit that a broker has reported.
@@ -22,7 +22,7 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
 
 fn problem(limit: Limit, usage: &LimitUsage) -> Problem {
     let broker = usage.broker;
-    let tenant = words::name(&usage.tenant);
+    let tenant = display::name(&usage.tenant);
     let (refused, state) = description(limit, usage, &tenant);
     let mut kind = ProblemKind::LimitNear;
     let mut severity = Severity::Warning;
@@ -90,7 +90,7 @@ fn remedy(limit: Limit, usage: &LimitUsage) -> String {
     match limit {
         Limit::StoredState => format!(
             "{raise_memory} Otherwise, reuse ids, and delete the groups that `sapwood group list` \
-            shows as empty and that nobody needs."
+            shows as empty and that are no longer needed."
         ),
         Limit::Sessions | Limit::Requests => format!("{raise_memory} {memory_usage}"),
         Limit::Connections => format!(

@@ -5,6 +5,7 @@
 //! broker's own metadata. Brokers measure the lag as a time, and
 //! [`Backlog::trend`](protocol::extension::Backlog::trend) classifies it.
 
+mod display;
 mod groups;
 mod lag;
 mod limits;
@@ -18,7 +19,6 @@ mod silence;
 #[cfg(test)]
 mod tests;
 mod timing;
-mod words;
 
 pub use self::lag::{lag, unread};
 pub use self::outage::{

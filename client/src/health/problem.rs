@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
+use super::display;
 use super::report::{Finding, Severity};
-use super::words;
 use crate::wording::{NAMED_MAX, grouped};
 
 /// A finding about one client, topic or group.
@@ -76,11 +76,11 @@ impl ProblemKind {
 
     /// Returns the name in metrics, such as `refused_login`.
     pub const fn name(self) -> &'static str {
-        self.words().0
+        self.name_and_summary().0
     }
 
     /// Returns its name, and the statement about several of its subjects.
-    const fn words(self) -> (&'static str, &'static str) {
+    const fn name_and_summary(self) -> (&'static str, &'static str) {
         match self {
             Self::LimitReached => ("limit_reached", "limits refuse clients"),
             Self::LimitNear => ("limit_near", "limits are nearly reached"),
@@ -127,12 +127,12 @@ fn merge(alike: &[Problem]) -> Finding {
         return first.clone();
     }
     let names =
-        words::listed(&Vec::from_iter(alike.iter().map(|problem| problem.subject.as_str())));
+        display::listed(&Vec::from_iter(alike.iter().map(|problem| problem.subject.as_str())));
     let others = alike[1..].iter().take(NAMED_MAX - 1);
     let others = Vec::from_iter(others.map(|problem| problem.finding.cause.as_str())).join(" ");
     Finding {
         severity: first.severity,
-        cause: format!("{} {}: {names}.", grouped(alike.len() as u64), kind.words().1),
+        cause: format!("{} {}: {names}.", grouped(alike.len() as u64), kind.name_and_summary().1),
         advice: format!("{} {} {others}", first.cause, first.advice),
     }
 }

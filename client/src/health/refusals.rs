@@ -7,7 +7,7 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
-use super::{timing, words};
+use super::{display, timing};
 
 /// The shortest span of refusals that is a problem.
 const SPAN_MIN_MS: i64 = 30_000;
@@ -50,8 +50,8 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     // Anyone who reaches the port can be refused without the name of a user, or with one that every
     // cluster has, such as `admin`.
     let is_unidentified = refusal.client.principal.is_empty() || refusal.is_configured_user;
-    let subject = words::client(&refusal.client);
-    let span = words::duration(refusal.timing.span_ms);
+    let subject = display::client(&refusal.client);
+    let span = display::duration(refusal.timing.span_ms);
     let finding = Finding {
         severity: if is_unidentified || only_waits(refusal) {
             Severity::Warning
@@ -99,9 +99,9 @@ pub(super) fn only_waits(refusal: &Refusal) -> bool {
 
 /// Returns the statement about a topic that does not exist, and its remedy.
 fn missing_topic(Refusal { error, colliding_topic, .. }: &Refusal) -> (String, String) {
-    let topic = words::resource("topic", &error.topic);
+    let topic = display::resource("topic", &error.topic);
     if !colliding_topic.is_empty() {
-        let other = words::name(colliding_topic);
+        let other = display::name(colliding_topic);
         return (
             format!("cannot use {topic}, whose name collides with that of topic {other}"),
             format!(
@@ -110,21 +110,21 @@ fn missing_topic(Refusal { error, colliding_topic, .. }: &Refusal) -> (String, S
         );
     }
     if !error.reason.is_empty() {
-        let why = words::phrase(error.reason.trim_end_matches('.'));
+        let why = display::phrase(error.reason.trim_end_matches('.'));
         let remedy = "Remove that cause. The client's next request then creates the topic.";
         return (format!("cannot use {topic}, which cannot be created: {why}"), remedy.into());
     }
     let remedy = format!(
         "Correct the name in the client, or run `sapwood topic create {}`. \
         If the topic was deleted, `sapwood topic list --deleted` shows whether it can return.",
-        words::argument(&error.topic, "TOPIC")
+        display::argument(&error.topic, "TOPIC")
     );
     (format!("cannot use {topic}, which does not exist"), remedy)
 }
 
 /// Returns the statement about a name that no topic can have, and its remedy.
 fn invalid_topic(Refusal { error, .. }: &Refusal) -> (String, String) {
-    let topic = words::resource("topic", &error.topic);
+    let topic = display::resource("topic", &error.topic);
     let remedy = "Correct the name in the client. `sapwood topic list` shows the topics.";
     (format!("cannot use {topic}, whose name is invalid"), remedy.into())
 }
@@ -141,24 +141,24 @@ fn login(refusal: &Refusal, code: ErrorCode) -> (String, String) {
         ),
         ErrorCode::SaslAuthenticationFailed => format!(
             "Give it the user's current password, or set a new one with `sapwood user passwd {}`.",
-            words::argument(words::user(client), "USER")
+            display::argument(display::user(client), "USER")
         ),
         ErrorCode::NetworkException => format!(
             "Check its security.protocol, its certificate and the authorities that it trusts. {LIST}"
         ),
         _ => format!("Check its security.protocol and sasl.mechanism. {LIST}"),
     };
-    (format!("cannot log in: {}", words::phrase(&error.reason)), remedy)
+    (format!("cannot log in: {}", display::phrase(&error.reason)), remedy)
 }
 
 /// Returns the statement about a missing permission, and its remedy.
 fn access(Refusal { client, error, group, .. }: &Refusal, code: ErrorCode) -> (String, String) {
-    let topic = words::resource("topic", &error.topic);
-    let on_topic = format!("--topic {}", words::argument(&error.topic, "TOPIC"));
+    let topic = display::resource("topic", &error.topic);
+    let on_topic = format!("--topic {}", display::argument(&error.topic, "TOPIC"));
     let (action, options) = match (code, ApiKey::try_from(error.api)) {
         (ErrorCode::GroupAuthorizationFailed, _) => (
-            format!("join {}", words::resource("group", group)),
-            format!("--operation read --group {}", words::argument(group, "GROUP")),
+            format!("join {}", display::resource("group", group)),
+            format!("--operation read --group {}", display::argument(group, "GROUP")),
         ),
         (ErrorCode::TransactionalIdAuthorizationFailed, _) => {
             ("use its transactional id".into(), "--operation write --transactional-id ID".into())
@@ -170,7 +170,7 @@ fn access(Refusal { client, error, group, .. }: &Refusal, code: ErrorCode) -> (S
         (_, Ok(ApiKey::Metadata)) => (format!("use {topic}"), format!("--producer {on_topic}")),
         _ => (format!("read {topic}"), format!("--operation read {on_topic}")),
     };
-    let user = words::argument(&client.principal, "USER");
+    let user = display::argument(&client.principal, "USER");
     let mut remedy =
         format!("If it should, allow it with `sapwood acl create --allow {user} {options}`.");
     // Producers and consumers both begin with this request.
@@ -206,13 +206,13 @@ fn join(Refusal { group, .. }: &Refusal, code: ErrorCode) -> (String, String) {
         E::InvalidGroupId => ("the id is invalid", "Give it another group.id."),
         _ => (crate::advice::meaning(code), "The client's log has the details."),
     };
-    let group = words::resource("group", group);
+    let group = display::resource("group", group);
     (format!("cannot join {group}: {cause} ({})", code.name()), format!("{remedy} {LIST}"))
 }
 
 /// Returns the statement about records that are not accepted, and its remedy.
 fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String) {
-    let topic_word = words::argument(&error.topic, "TOPIC");
+    let topic_word = display::argument(&error.topic, "TOPIC");
     let remedy = match code {
         ErrorCode::MessageTooLarge => format!(
             "Send smaller batches, or raise the limit with `sapwood topic alter {topic_word} -c max.message.bytes=SIZE`."
@@ -239,10 +239,10 @@ fn records(Refusal { error, .. }: &Refusal, code: ErrorCode) -> (String, String)
         }
         _ => format!("The client's log has the details. {LIST}"),
     };
-    let topic = words::resource("topic", &error.topic);
+    let topic = display::resource("topic", &error.topic);
     let cause = match error.reason.as_str() {
         "" => crate::advice::meaning(code).to_owned(),
-        reason => words::phrase(reason),
+        reason => display::phrase(reason),
     };
     (format!("cannot write to {topic}: {cause} ({})", code.name()), remedy)
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use protocol::extension::{ClientName, EventTiming, Pipelines, Refusal, TopicWrites};
 
+use super::display;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
 use super::timing::{has_ended, is_steady, max_wait_ms};
-use super::words;
 
 /// A silence is reported for this many times as long as the writes have lasted, so that a finished
 /// bulk load is not reported for long.
@@ -93,11 +93,11 @@ impl<'a> Topic<'a> {
     }
 
     fn silent_topic(&self, last_writer: Option<&ClientName>) -> Problem {
-        let topic = words::name(self.name);
-        let idle = words::duration(self.timing.idle_ms);
+        let topic = display::name(self.name);
+        let idle = display::duration(self.timing.idle_ms);
         let check = last_writer.map_or_else(
             || "Check its producers.".to_owned(),
-            |client| format!("Check its last writer, {}.", words::client(client)),
+            |client| format!("Check its last writer, {}.", display::client(client)),
         );
         let finding = Finding {
             severity: Severity::Warning,
@@ -108,9 +108,9 @@ impl<'a> Topic<'a> {
     }
 
     fn silent_client(&self, client: &ClientName, writes: &EventTiming) -> Problem {
-        let subject = words::client(client);
-        let idle = words::duration(writes.idle_ms);
-        let topic = words::name(self.name);
+        let subject = display::client(client);
+        let idle = display::duration(writes.idle_ms);
+        let topic = display::name(self.name);
         let finding = Finding {
             severity: Severity::Warning,
             cause: format!("Client {subject} stopped writing to topic {topic} {idle} ago."),
@@ -122,8 +122,8 @@ impl<'a> Topic<'a> {
     fn advice(&self, writes: &EventTiming, check: &str) -> String {
         format!(
             "The writes had been steady for {}. {check} `sapwood client list --topic {}` shows who is connected.",
-            words::duration(writes.span_ms),
-            words::argument(self.name, "TOPIC"),
+            display::duration(writes.span_ms),
+            display::argument(self.name, "TOPIC"),
         )
     }
 }

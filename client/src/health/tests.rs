@@ -282,7 +282,7 @@ fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
 }
 
 #[test]
-fn a_group_behind_an_open_transaction_is_told_from_one_that_hangs() {
+fn a_group_behind_an_open_transaction_is_distinguished_from_one_that_hangs() {
     for has_committed in [true, false] {
         let blocked = Backlog {
             group: "reader".into(),

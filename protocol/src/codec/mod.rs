@@ -2,7 +2,7 @@
 //!
 //! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and
 //! copies nothing, but trusts its input: it reserves memory for as many elements as a peer
-//! declares. So each body must pass the [`validator`] before it is decoded. The `own` module
+//! declares. So each body must pass the [`validator`] before it is decoded. The `manual` module
 //! implements the versions that are too new for the crate. Versions that are too old are
 //! translated.
 //!
@@ -10,7 +10,7 @@
 //! because it would keep the whole frame alive.
 
 pub mod chunks;
-mod own;
+mod manual;
 mod shared;
 
 use std::marker::PhantomData;
@@ -19,7 +19,7 @@ use bytes::{Buf, BufMut, Bytes};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 pub use chunks::{ChunkWriter, Chunks};
-pub use own::offsets_max;
+pub use manual::offsets_max;
 
 use crate::denial::MissingPermission;
 use crate::frame::SIZE_LEN;
@@ -145,7 +145,7 @@ macro_rules! wire_by_crate {
         }
     };
     (@shared $request:ident $response:ident) => {};
-    (@own $request:ident $response:ident) => {};
+    (@manual $request:ident $response:ident) => {};
 }
 versions::with_apis!(wire_by_crate);
 

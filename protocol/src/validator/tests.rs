@@ -69,7 +69,7 @@ fn generated_bodies_round_trip() {
                 let mut rest = Bytes::from(sample.clone());
                 let message = B::read(&mut rest, version).unwrap_or_else(|e| panic!("{what}: {e}"));
                 assert!(rest.is_empty(), "{what}: {} bytes are left of {message:?}", rest.len());
-                // Some fields are dropped on purpose: see codec/own/describe_log_dirs.rs and
+                // Some fields are dropped on purpose: see codec/manual/describe_log_dirs.rs and
                 // list_offsets.rs. OffsetCommit 1 has a commit time, which later versions lack.
                 let drops_a_field =
                     (B::KEY == ApiKey::DescribeLogDirs && !B::IS_REQUEST && version == 5)
@@ -197,7 +197,7 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
 }
 
 #[test]
-fn many_tagged_fields_cost_no_more_than_the_guard_estimates() {
+fn many_tagged_fields_cost_no_more_than_the_validator_estimates() {
     for count in [1, 2, 11, 12, 13, 100, 1000, 10_000] {
         for order in [1u64, 7919] {
             let (cost, map) = peak_of(|| {

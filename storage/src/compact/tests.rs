@@ -398,23 +398,23 @@ fn open_transactions_and_records_beyond_the_map_are_not_compacted() {
 }
 
 #[test]
-fn a_small_map_needs_more_rounds_for_the_same_result() {
+fn a_small_map_needs_more_passes_for_the_same_result() {
     let items: Vec<_> = (0..40u8).map(|n| keys(&[(n % 20, true), (n % 7, true)])).collect();
     let mut small = World::new(&items);
     let mut ample = World::new(&items);
     ample.pass(Offset(0), NOW, AMPLE).expect("no fault");
     let mut from = Offset(0);
-    let mut rounds = 0;
+    let mut passes = 0;
     while from < small.end {
         from = small.pass(from, NOW, 6 * OffsetMap::SLOT_LEN).expect("no fault");
-        rounds += 1;
+        passes += 1;
     }
-    assert!(rounds > 3, "{rounds} rounds");
+    assert!(passes > 3, "{passes} passes");
     assert_eq!(small.committed(), ample.committed());
 }
 
 #[test]
-fn a_damaged_batch_stops_the_round_without_changes() {
+fn a_damaged_batch_stops_the_pass_without_changes() {
     let mut world = World::new(&[keys(&[(1, true)]), keys(&[(1, true)])]);
     let before = world.committed();
     world.disk.corrupt(&live_path(dir(), Offset(0)), 70).expect("within");
@@ -426,7 +426,7 @@ fn a_damaged_batch_stops_the_round_without_changes() {
 
 /// Regression test: the `.cleaned` file stayed until the next startup, and kept the disk full.
 #[test]
-fn a_failed_round_removes_its_files() {
+fn a_failed_pass_removes_its_files() {
     for fault in [Fault::Allocate, Fault::Write, Fault::Sync, Fault::SyncDir] {
         let mut world = World::new(&[keys(&[(1, true)]), keys(&[(1, true)])]);
         let before = world.disk.list(dir()).expect("readable");
@@ -437,7 +437,7 @@ fn a_failed_round_removes_its_files() {
 }
 
 #[test]
-fn a_power_cut_loses_no_records_and_the_next_round_continues() {
+fn a_power_cut_loses_no_records_and_the_next_pass_continues() {
     let items = [
         keys(&[(1, true), (2, true)]),
         sent(1, true, &[1]),

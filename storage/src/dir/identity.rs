@@ -213,7 +213,7 @@ impl Identity {
         let cluster_id = cluster_id.as_ref().map(|id| format!("cluster.id={id}\n"));
         let directory_id = directory_id.map(|id| format!("directory.id={id}\n"));
         format!(
-            "# Whose log dir this is. Not to be edited: a wrong line here serves the wrong data.\n\
+            "# The identity of this log dir. Do not edit: a wrong id would serve the wrong data.\n\
              version={version}\n{}node.id={node_id}\n{}",
             cluster_id.unwrap_or_default(),
             directory_id.unwrap_or_default()

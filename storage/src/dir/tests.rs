@@ -161,7 +161,7 @@ fn a_dir_of_another_node_or_cluster_is_rejected() {
 fn a_dir_with_logs_but_without_identity_is_never_formatted() {
     let disk = MemDisk::new();
     disk.create_dir(&Path::new(DIR).join("apache_logs-0")).expect("the disk has space");
-    let refused = open(&disk, &owner(1)).expect_err("whose logs are these?");
+    let refused = open(&disk, &owner(1)).expect_err("the logs have no identity");
     assert!(
         matches!(&refused, OpenError::NotEmpty { found, .. } if found == "apache_logs-0"),
         "{refused}"
@@ -183,7 +183,7 @@ fn a_dir_with_partitions_belongs_to_a_cluster_or_is_damaged() {
     let dir = open(&disk, &without_cluster).expect("there is no partition yet");
     dir.create_partition(&partition("apache_logs", 0)).expect("the disk has space");
     drop(dir);
-    let refused = open(&disk, &owner(1)).expect_err("whose logs are these?");
+    let refused = open(&disk, &owner(1)).expect_err("the logs have no identity");
     assert!(refused.to_string().contains("it has no cluster.id"), "{refused}");
 }
 

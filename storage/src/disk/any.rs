@@ -239,7 +239,7 @@ impl HoldsMap for AnyMap {
     fn map(&self) -> &Map {
         match self {
             Self::Os(map) => map,
-            Self::Mem(_) => unreachable!("a simulated map has no memory to lend"),
+            Self::Mem(_) => unreachable!("a simulated map is not an OS memory map"),
         }
     }
 }

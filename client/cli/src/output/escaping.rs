@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paint_passes_and_a_name_cannot_imitate_it() {
+    fn colour_codes_pass_through_and_a_name_cannot_forge_them() {
         let name = "\x1b_0000000000000000\x1b\\\x1b[32m";
         let mut out = Escaping(Vec::new());
         write!(out, "{}", painted(Tone::Bad, name)).expect("memory is writable");

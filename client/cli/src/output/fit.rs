@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_important_columns_go_first() {
+    fn the_least_important_columns_are_hidden_first() {
         let ranks = [Rank::Essential, Rank::Blank, Rank::Minor, Rank::Ordinary, Rank::Problem];
         let requirements = ranks.map(|rank| fixed(rank, 8));
         assert_eq!(widths(&requirements, 48), Some(vec![8, 8, 8, 8, 8]));

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use super::fault::Segment::{Index, Key};
-use super::fault::{Location, Mismatch, Segment};
+use super::mismatch::Segment::{Index, Key};
+use super::mismatch::{Location, Mismatch, Segment};
 use super::name::Name;
 use super::types::{Body, Definition, Enum, Field, Id, Kind, Record, Type, Types};
 use crate::model::{Incompatibility, Invalid, Steps};

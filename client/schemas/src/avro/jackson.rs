@@ -57,7 +57,7 @@ fn blank(comment: &mut [u8]) -> usize {
 pub(super) fn write(json: &Value) -> String {
     let mut text = Vec::new();
     json.serialize(&mut Serializer::with_formatter(&mut text, Jackson))
-        .expect("a vector takes any JSON");
+        .expect("writing JSON to a vector cannot fail");
     String::from_utf8(text).expect("JSON is UTF-8")
 }
 

@@ -108,7 +108,7 @@ fn referenced_types_stay_names_unless_they_are_resolved() {
 }
 
 #[test]
-fn a_malformed_schema_is_refused_with_its_fault() {
+fn a_malformed_schema_is_refused_with_the_reason() {
     for (text, fault) in [
         ("{", "not JSON"),
         (r#"{"type":{"type":7}}"#, r#""type" must be a string"#),
@@ -391,7 +391,7 @@ proptest! {
 }
 
 #[test]
-fn a_mention_that_would_change_its_meaning_is_accepted_only_in_stored_schemas() {
+fn a_type_reference_that_would_change_its_meaning_is_accepted_only_in_stored_schemas() {
     let bare = r#"a: {"type":"fixed","name":"X","namespace":"","size":1}"#;
     let qualified = r#"b: {"type":"fixed","name":"X","size":2}"#;
     let new = source(&record("n.R", &[bare, qualified, r#"c: ".X""#]), &[]);

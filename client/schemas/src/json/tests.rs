@@ -55,7 +55,7 @@ fn the_stored_text_keeps_the_order_and_the_digits_and_the_normalized_one_is_sort
 }
 
 #[test]
-fn a_malformed_schema_is_refused_with_its_fault() {
+fn a_malformed_schema_is_refused_with_the_reason() {
     for (text, expected) in [
         ("{", "not JSON"),
         ("[]", "an object or a boolean"),
@@ -155,7 +155,7 @@ fn each_change_has_its_kind_and_its_path() {
 }
 
 #[test]
-fn only_the_lenient_policy_lets_optional_properties_come_and_go() {
+fn only_the_lenient_policy_allows_adding_and_removing_optional_properties() {
     let object = |properties: Value, is_open: bool| json!({"properties": properties, "additionalProperties": is_open});
     let none = || json!({});
     let one = || json!({"a": {"type": "string"}});
@@ -182,7 +182,7 @@ fn only_the_lenient_policy_lets_optional_properties_come_and_go() {
 }
 
 #[test]
-fn a_fault_in_a_cycle_also_fails_the_unions_that_lead_back_to_it() {
+fn an_incompatibility_in_a_cycle_also_fails_the_unions_that_lead_back_to_it() {
     let list = |name: &str| json!({"properties": {"next": {"oneOf": [{"type": "null"}, {"$ref": "#"}]}, "value": {"type": name}}});
     assert_eq!(reasons(&list("number"), &list("integer"), Policy::Strict), "");
     assert_eq!(

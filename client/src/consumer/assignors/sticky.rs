@@ -196,7 +196,7 @@ mod tests {
             let settled: Vec<Member> =
                 members.into_iter().map(|member| owning(member, &assignment)).collect();
             let again = Assignor::CooperativeSticky.assign(&settled, &counts);
-            prop_assert_eq!(shown(&again), shown(&assignment), "a settled group stays as it is");
+            prop_assert_eq!(shown(&again), shown(&assignment), "a stable assignment is kept");
         }
     }
 }

@@ -69,7 +69,7 @@ fn assert_bytes_within_a_tenth(planner: &Planner) {
 }
 
 #[test]
-fn new_and_existing_partitions_avoid_full_brokers_and_crowded_racks() {
+fn new_and_existing_partitions_avoid_full_brokers_and_spread_over_racks() {
     let mut brokers = brokers("aabbc");
     brokers[2].state = State::Full;
     for replicas in place(&brokers, 0, 20, 3) {
@@ -215,7 +215,7 @@ fn a_cordoned_broker_gets_no_replicas() {
     all[3].state = State::Cordoned;
     let mut planner = balanced(all, partitions);
     assert_eq!(each(&planner, |load| load.replicas), [4, 4, 4, 0]);
-    planner.drain(NodeId(1)).expect("two brokers are open");
+    planner.drain(NodeId(1)).expect("two brokers are available");
     assert_eq!(each(&planner, |load| load.replicas), [0, 6, 6, 0]);
 }
 

@@ -27,7 +27,8 @@ async fn a_trim_frees_whole_segments_and_says_so_beforehand() {
         assert_has(&text, nothing);
         assert_has(&text, rest);
     }
-    let some = "2.4 MiB on all brokers (the files go after file.delete.delay.ms); 100.1 KiB of";
+    let some =
+        "2.4 MiB on all brokers (files are deleted after file.delete.delay.ms); 100.1 KiB of";
     assert_has(&pipeline.run("topic trim logs -o 26 --dry-run"), &format!("would free {some}"));
     assert_has(&pipeline.run("topic trim logs -o 26 -y"), &format!("freed {some}"));
 }

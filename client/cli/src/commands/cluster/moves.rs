@@ -37,7 +37,7 @@ const ATTEMPTS_MAX: usize = 20;
 pub struct Drain {
     /// Brokers to move all partitions from
     #[arg(value_name = "BROKER", required = true)]
-    leaving: Vec<i32>,
+    broker_ids: Vec<i32>,
     /// Only empty this log directory, into the broker's other ones; may be repeated
     #[arg(long = "log-dir", value_name = "PATH")]
     log_dirs: Vec<String>,
@@ -84,7 +84,7 @@ impl Drain {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.moving.brokers.admin()?;
         let mut leaving = BTreeMap::new();
-        for id in self.leaving.iter().copied().map(NodeId) {
+        for id in self.broker_ids.iter().copied().map(NodeId) {
             leaving.insert(id, registered(&admin, id).await?);
         }
         let ids = leaving.keys().map(NodeId::to_string).collect::<Vec<_>>();
@@ -131,7 +131,7 @@ impl Drain {
         mut plan: Plan<'_>,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let [id] = self.leaving[..] else {
+        let [id] = self.broker_ids[..] else {
             return Err(Failure::usage("--log-dir applies to one broker")
                 .advise("drain one broker at a time"));
         };

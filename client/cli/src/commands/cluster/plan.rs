@@ -86,7 +86,7 @@ const COLUMNS: &[Column] = &[
     Column::text("quantity"),
     Column::number("value").essential(),
     Column::text("unit").wide(),
-    Column::prose("arithmetic"),
+    Column::prose("formula"),
 ];
 
 impl Plan {
@@ -139,7 +139,7 @@ impl Plan {
         );
         let count = f64::from(brokers);
         let each = Unit::Rate.of(PARTITION_BYTES_PER_SECOND);
-        let (partitions, arithmetic) = match self.partitions {
+        let (partitions, formula) = match self.partitions {
             Some(given) => (given.into(), "given".to_owned()),
             None => (
                 (write.value / each.value / count).ceil() * count,
@@ -149,17 +149,16 @@ impl Plan {
                 ),
             ),
         };
-        let partitions = calculation.step("partitions", Unit::Count.of(partitions), arithmetic);
+        let partitions = calculation.step("partitions", Unit::Count.of(partitions), formula);
         let seconds = self.retention.0.as_secs_f64();
         let segment_bytes = SEGMENT_BYTES.min(write.value / partitions.value * SEGMENT_SECONDS);
-        let (stored, arithmetic) = self.stored(write, partitions, seconds, segment_bytes);
-        let stored = calculation.step("stored", stored, arithmetic);
-        let (serving, arithmetic) = match brokers {
+        let (stored, formula) = self.stored(write, partitions, seconds, segment_bytes);
+        let stored = calculation.step("stored", stored, formula);
+        let (serving, formula) = match brokers {
             1 => (1, "a single broker has no headroom for a failure".to_owned()),
             _ => (brokers - 1, format!("{brokers} brokers − 1 that has failed")),
         };
-        let serving =
-            calculation.step("serving_brokers", Unit::Count.of(serving.into()), arithmetic);
+        let serving = calculation.step("serving_brokers", Unit::Count.of(serving.into()), formula);
         let storing = calculation.step(
             "storing_brokers",
             Unit::Count.of(serving.value.max(replicas.into())),
@@ -171,7 +170,7 @@ impl Plan {
         Totals { write, partitions, stored, serving, storing }
     }
 
-    /// Returns the size of all replicas if they keep the records for this time, and its arithmetic.
+    /// Returns the size of all replicas if they keep the records for this time, and its formula.
     fn stored(
         &self,
         write: Amount,
@@ -205,8 +204,8 @@ impl Plan {
             replicas,
             format!("{partitions} partitions × {copies} / {storing} storing ({basis} {REPLICAS_PER_BROKER})"),
         );
-        let (disk, arithmetic) = totals.disk_for(stored);
-        calculation.step("disk_per_broker", disk, arithmetic);
+        let (disk, formula) = totals.disk_for(stored);
+        calculation.step("disk_per_broker", disk, formula);
         let inbound = calculation.step(
             "inbound_per_broker",
             Unit::Rate.of(write.value * factor / storing.value),
@@ -274,7 +273,7 @@ struct Totals {
 }
 
 impl Totals {
-    /// Returns the disk that a broker needs for its share of these replicas, and its arithmetic.
+    /// Returns the disk that a broker needs for its share of these replicas, and its formula.
     fn disk_for(&self, stored: Amount) -> (Amount, String) {
         let storing = self.storing;
         (
@@ -293,22 +292,22 @@ struct Calculation {
 struct Step {
     quantity: &'static str,
     amount: Amount,
-    arithmetic: String,
+    formula: String,
 }
 
 impl Calculation {
     /// Records a step, and returns its result.
-    fn step(&mut self, quantity: &'static str, amount: Amount, arithmetic: String) -> Amount {
-        self.steps.push(Step { quantity, amount, arithmetic });
+    fn step(&mut self, quantity: &'static str, amount: Amount, formula: String) -> Amount {
+        self.steps.push(Step { quantity, amount, formula });
         amount
     }
 
     fn listing(self) -> Listing {
         let mut listing = Listing::new(COLUMNS);
-        for Step { quantity, amount, arithmetic } in self.steps {
+        for Step { quantity, amount, formula } in self.steps {
             let value = Cell::shown(amount.value as u64, amount.to_string());
             let quantity = Cell::from(quantity).on_terminal(quantity.replace('_', " "));
-            listing.row([quantity, value, amount.unit.name().into(), arithmetic.into()]);
+            listing.row([quantity, value, amount.unit.name().into(), formula.into()]);
         }
         listing
     }

@@ -1,6 +1,6 @@
 //! Shared code for showing and changing the settings of topics, brokers and groups.
 
-mod verbs;
+mod subcommands;
 
 use std::io::Write;
 
@@ -12,7 +12,7 @@ use crate::output::{Cell, Column, Listing};
 use crate::parse::setting;
 use crate::terminal::print_note;
 
-pub(super) use verbs::{Config, Owner};
+pub(super) use subcommands::{Config, Owner};
 
 const COLUMNS: &[Column] = &[
     Column::text("key"),

@@ -170,7 +170,7 @@ impl Create {
                 Some(own) if own != default => print_note(format!("the group keeps {key}={own}")),
                 None if !current.has_key(key) => {
                     print_note(format!(
-                        "warning: the cluster has no {key}, so the queue goes without it"
+                        "warning: the cluster has no {key}, so it is not set for the queue"
                     ));
                 }
                 _ => {

@@ -19,7 +19,7 @@ use crate::terminal::print_note;
 /// Sapwood's addition to the REST API.
 const PATH: &str = "/sapwood/check";
 /// The effect of `--accept-losses`.
-const ACCEPTING: &str = "give up the unreadable records of _schemas, and skip 100,000 ids";
+const ACCEPTING: &str = "discard the unreadable records of _schemas, and skip 100,000 ids";
 
 /// The arguments of `sapwood schema check`.
 #[derive(Debug, Args)]

@@ -6,7 +6,7 @@ use clap::Args;
 use schemas::RegistryError;
 
 use super::endpoint::{Endpoint, RegistryArgs, none_if_not_found};
-use super::stored::Stored;
+use super::stored::StoredSchema;
 use super::subject::{SubjectArg, subject_path, version_path};
 use crate::complete;
 use crate::confirm::ConfirmArgs;
@@ -82,7 +82,7 @@ impl Delete {
             let path = subject_path(name);
             return Ok(DeletionTarget { path, name: format!("subject \"{name}\" with {count}") });
         };
-        let number = Stored::read(endpoint, name, version).await?.version;
+        let number = StoredSchema::read(endpoint, name, version).await?.version;
         let path = version_path(name, number);
         Ok(DeletionTarget { path, name: format!("version {number} of \"{name}\"") })
     }

@@ -6,7 +6,7 @@ use clap::Args;
 use schemas::{Change, difference};
 
 use super::endpoint::{Endpoint, RegistryArgs};
-use super::stored::Stored;
+use super::stored::StoredSchema;
 use super::subject::{SubjectArg, VersionArg};
 use crate::complete;
 use crate::failure::Failure;
@@ -32,7 +32,7 @@ pub struct Diff {
 /// One of the two versions.
 struct Side {
     subject: String,
-    stored: Stored,
+    stored: StoredSchema,
 }
 
 impl Diff {
@@ -59,7 +59,8 @@ impl Diff {
 
 impl Side {
     async fn read(endpoint: &Endpoint, subject: &SubjectArg) -> Result<Self, Failure> {
-        match Stored::read(endpoint, &subject.name, subject.version.unwrap_or_default()).await {
+        match StoredSchema::read(endpoint, &subject.name, subject.version.unwrap_or_default()).await
+        {
             Ok(stored) => Ok(Self { subject: subject.name.clone(), stored }),
             Err(error) => Err(endpoint.explain(&subject.name, error).await),
         }
@@ -74,7 +75,7 @@ impl Side {
             let what = format!("subject \"{subject}\" has no version before {version}");
             return Err(Failure::missing(what).advise("name two versions"));
         };
-        let stored = Stored::read(endpoint, subject, VersionArg::Number(*earlier)).await?;
+        let stored = StoredSchema::read(endpoint, subject, VersionArg::Number(*earlier)).await?;
         Ok(Self { subject: subject.clone(), stored })
     }
 

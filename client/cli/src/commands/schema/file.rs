@@ -9,7 +9,7 @@ use schemas::{Format, Source};
 use serde_json::{Value, json};
 
 use super::endpoint::Endpoint;
-use super::stored::{Reference, Stored};
+use super::stored::{Reference, StoredSchema};
 use super::subject::{SubjectArg, VersionArg, referenced};
 use crate::failure::Failure;
 use crate::parse::key_value;
@@ -61,7 +61,7 @@ impl FileArgs {
 }
 
 async fn latest(endpoint: &Endpoint, subject: &str) -> Result<i32, Failure> {
-    match Stored::read(endpoint, subject, VersionArg::Latest).await {
+    match StoredSchema::read(endpoint, subject, VersionArg::Latest).await {
         Ok(stored) => Ok(stored.version),
         Err(error) => Err(endpoint.explain(subject, error).await),
     }

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::endpoint::{Endpoint, RegistryArgs};
-use super::stored::Stored;
+use super::stored::StoredSchema;
 use super::subject::SubjectArg;
 use crate::complete;
 use crate::failure::Failure;
@@ -55,18 +55,19 @@ impl Get {
         Ok(())
     }
 
-    async fn read(&self, endpoint: &Endpoint) -> Result<Stored, Failure> {
+    async fn read(&self, endpoint: &Endpoint) -> Result<StoredSchema, Failure> {
         let Some(subject) = &self.subject else {
             let id = self.id.expect("the parser requires a subject or an id");
-            return Ok(Stored { id, ..endpoint.get(&format!("/schemas/ids/{id}")).await? });
+            return Ok(StoredSchema { id, ..endpoint.get(&format!("/schemas/ids/{id}")).await? });
         };
-        match Stored::read(endpoint, &subject.name, subject.version.unwrap_or_default()).await {
+        match StoredSchema::read(endpoint, &subject.name, subject.version.unwrap_or_default()).await
+        {
             Ok(stored) => Ok(stored),
             Err(error) => Err(endpoint.explain(&subject.name, error).await),
         }
     }
 
-    fn document(&self, stored: &Stored) -> Value {
+    fn document(&self, stored: &StoredSchema) -> Value {
         json!({
             "subject": self.subject.as_ref().map(|subject| &subject.name),
             "version": self.subject.is_some().then_some(stored.version),

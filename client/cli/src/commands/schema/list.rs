@@ -8,7 +8,7 @@ use regex::Regex;
 use schemas::RegistryError;
 
 use super::endpoint::{Endpoint, READS_AT_ONCE, RegistryArgs, none_if_not_found};
-use super::stored::Stored;
+use super::stored::StoredSchema;
 use super::subject::VersionArg;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
@@ -90,7 +90,7 @@ impl List {
         let hidden = if self.versions { 0 } else { all.len().saturating_sub(1) };
         let mut rows = Vec::new();
         for number in all.into_iter().skip(hidden) {
-            let stored = Stored::read(endpoint, subject, VersionArg::Number(number)).await?;
+            let stored = StoredSchema::read(endpoint, subject, VersionArg::Number(number)).await?;
             rows.push([
                 subject.into(),
                 number.into(),

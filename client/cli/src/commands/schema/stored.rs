@@ -10,7 +10,7 @@ use super::subject::{VersionArg, version_path};
 /// A version of a subject. It is also the body of the request that imports it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Stored {
+pub(super) struct StoredSchema {
     /// Zero for a schema that was read by its id.
     #[serde(default)]
     pub(super) version: i32,
@@ -35,7 +35,7 @@ pub(super) struct Reference {
     pub(super) version: i32,
 }
 
-impl Stored {
+impl StoredSchema {
     /// Reads a version. A number also finds a soft-deleted one.
     pub(super) async fn read(
         endpoint: &Endpoint,

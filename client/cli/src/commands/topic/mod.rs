@@ -14,7 +14,6 @@ mod describe;
 mod dump;
 mod elect;
 pub(crate) mod facts;
-mod freed;
 mod list;
 mod load;
 mod offsets;
@@ -25,6 +24,7 @@ pub(super) mod retention;
 mod selection;
 mod stall;
 mod trim;
+mod trim_estimate;
 mod uploads;
 mod usage;
 

@@ -9,8 +9,8 @@ use client::admin::{Admin, Isolation, OffsetAt, OffsetBounds};
 use client::cluster::ClusterView;
 use protocol::ids::{Offset, TopicPartition};
 
-use super::freed::TrimEstimate;
 use super::selection::chosen;
+use super::trim_estimate::TrimEstimate;
 use super::{Selection, facts, require};
 use crate::args::OffsetArg;
 use crate::brokers::BrokerArgs;

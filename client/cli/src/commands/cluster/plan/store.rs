@@ -125,11 +125,11 @@ impl Plan {
     ) -> Amount {
         let seconds = local_retention.as_secs_f64();
         let segment_bytes = totals.write.value / totals.partitions.value * seconds / 4.0;
-        let (stored, arithmetic) =
+        let (stored, formula) =
             self.stored(totals.write, totals.partitions, seconds, segment_bytes.min(SEGMENT_BYTES));
-        let stored = calculation.step("stored_locally", stored, arithmetic);
-        let (disk, arithmetic) = totals.disk_for(stored);
-        calculation.step("disk_per_broker_with_store", disk, arithmetic)
+        let stored = calculation.step("stored_locally", stored, formula);
+        let (disk, formula) = totals.disk_for(stored);
+        calculation.step("disk_per_broker_with_store", disk, formula)
     }
 }
 

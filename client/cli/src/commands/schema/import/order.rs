@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::snapshot::VersionKey;
-use crate::commands::schema::stored::Stored;
+use crate::commands::schema::stored::StoredSchema;
 
 /// Sorts versions so that each follows its references and the earlier versions of its subject.
-pub(super) fn references_first(versions: &BTreeMap<VersionKey, Stored>) -> Vec<&VersionKey> {
+pub(super) fn references_first(versions: &BTreeMap<VersionKey, StoredSchema>) -> Vec<&VersionKey> {
     let mut waiting: BTreeSet<&VersionKey> = versions.keys().collect();
     let mut order = Vec::new();
     while !waiting.is_empty() {
@@ -43,7 +43,7 @@ mod tests {
             let references = Some(Vec::from_iter(to.map(reference)));
             (
                 VersionKey { subject: subject.into(), version },
-                Stored { references, ..Stored::default() },
+                StoredSchema { references, ..StoredSchema::default() },
             )
         };
         let versions = versions.iter().map(entry).collect();

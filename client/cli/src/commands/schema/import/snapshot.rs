@@ -8,7 +8,7 @@ use schemas::RegistryError;
 
 use crate::commands::schema::endpoint::{Endpoint, READS_AT_ONCE, none_if_not_found};
 use crate::commands::schema::setting::{Fields, Setting};
-use crate::commands::schema::stored::Stored;
+use crate::commands::schema::stored::StoredSchema;
 use crate::commands::schema::subject::{VersionArg, context_of, referenced};
 use crate::failure::Failure;
 
@@ -17,7 +17,7 @@ use crate::failure::Failure;
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
     /// All versions, including the soft-deleted ones.
-    pub(super) versions: BTreeMap<VersionKey, Stored>,
+    pub(super) versions: BTreeMap<VersionKey, StoredSchema>,
     pub(super) deleted: BTreeSet<VersionKey>,
     /// The settings of subjects and contexts, and the global ones that differ from those of a new
     /// registry.
@@ -90,7 +90,7 @@ impl Snapshot {
         };
         let live = none_if_not_found(endpoint.versions(subject, false).await)?.unwrap_or_default();
         for version in all {
-            let stored = Stored::read(endpoint, subject, VersionArg::Number(version)).await;
+            let stored = StoredSchema::read(endpoint, subject, VersionArg::Number(version)).await;
             let Some(stored) = none_if_not_found(stored)? else { continue };
             let key = VersionKey { subject: subject.to_owned(), version };
             if !live.contains(&version) {
@@ -104,7 +104,7 @@ impl Snapshot {
 
 impl VersionKey {
     /// Returns the versions to which the schema of this version refers.
-    pub(super) fn references(&self, stored: &Stored) -> impl Iterator<Item = Self> {
+    pub(super) fn references(&self, stored: &StoredSchema) -> impl Iterator<Item = Self> {
         let references = stored.references().iter();
         references
             .map(|to| Self { subject: referenced(&self.subject, &to.subject), version: to.version })

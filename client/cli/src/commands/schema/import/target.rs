@@ -8,7 +8,7 @@ use serde_json::json;
 use super::snapshot::{Snapshot, VersionKey, is_subject};
 use crate::commands::schema::endpoint::{Endpoint, none_if_not_found};
 use crate::commands::schema::setting::{Fields, Setting};
-use crate::commands::schema::stored::Stored;
+use crate::commands::schema::stored::StoredSchema;
 use crate::commands::schema::subject::{subject_path, version_path};
 use crate::failure::Failure;
 
@@ -77,7 +77,7 @@ impl Target {
     pub(super) async fn register(
         &mut self,
         key: &VersionKey,
-        stored: &Stored,
+        stored: &StoredSchema,
     ) -> Result<Refusal, Failure> {
         if self.is_dry_run {
             return Ok(None);
@@ -89,7 +89,7 @@ impl Target {
         }
         // A registry that already has the schema may answer with its own id and version.
         let path = version_path(&key.subject, key.version);
-        let copy: Option<Stored> = none_if_not_found(self.endpoint.get(&path).await)?;
+        let copy: Option<StoredSchema> = none_if_not_found(self.endpoint.get(&path).await)?;
         let is_kept = copy.is_some_and(|copy| copy.id == stored.id);
         Ok((!is_kept).then(|| "the target has the schema with another id or version".into()))
     }

@@ -9,7 +9,7 @@ use super::order::references_first;
 use super::reporter::Reporter;
 use super::snapshot::{Snapshot, VersionKey};
 use super::target::Target;
-use crate::commands::schema::stored::Stored;
+use crate::commands::schema::stored::StoredSchema;
 use crate::commands::schema::subject::subject_path;
 use crate::failure::Failure;
 
@@ -70,8 +70,8 @@ impl<'a, 'out> Versions<'a, 'out> {
     async fn is_same_schema(
         &self,
         key: &VersionKey,
-        wanted: &Stored,
-        present: &Stored,
+        wanted: &StoredSchema,
+        present: &StoredSchema,
     ) -> Result<bool, RegistryError> {
         if wanted.schema == present.schema {
             let has_same_references = key.references(wanted).eq(key.references(present));

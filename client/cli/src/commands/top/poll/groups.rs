@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn among_many_groups_only_a_few_are_counted_and_the_visible_ones_come_first() {
+    fn among_many_groups_only_a_few_are_measured_and_the_visible_ones_come_first() {
         let mut groups = Groups::default();
         groups.all.extend((0..10_000).map(|number| (number.to_string(), Group::default())));
         let backlogs = vec![Backlog { age_ms: Some(1), ..Backlog::default() }];

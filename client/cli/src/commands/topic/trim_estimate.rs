@@ -103,7 +103,7 @@ fn amount(freed: u64, effects: &Effects) -> String {
     match freed {
         0 => "no disk space".into(),
         _ if effects.values().any(|effect| effect.is_delayed) => {
-            format!("{} on all brokers (the files go after file.delete.delay.ms)", size(freed))
+            format!("{} on all brokers (files are deleted after file.delete.delay.ms)", size(freed))
         }
         _ => format!("{} on all brokers", size(freed)),
     }
