@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use server::Broker;
 use server::telemetry::definitions::{SERVING_THREADS, THREADS_BUSY};
-use server::telemetry::foreign::{HANDLER_IDLE, NETWORK_IDLE, RAFT_APPENDS, REQUEST_TIMES};
+use server::telemetry::jmx_only::{HANDLER_IDLE, NETWORK_IDLE, RAFT_APPENDS, REQUEST_TIMES};
 use server::telemetry::{Compat, Page, RecentSamples, quantile};
 use tokio::runtime::Handle;
 

@@ -8,7 +8,7 @@ use engine::group::consumer::ConsumerGroupState;
 use protocol::extension::{Backlog, LagTrend};
 use server::coordinators::positions::{Group, Position};
 use server::telemetry::definitions::*;
-use server::telemetry::foreign::*;
+use server::telemetry::jmx_only::*;
 use server::telemetry::{MetricDefinition, OTHERS, Page};
 
 /// The states of groups, and the JMX exporter's metric for each.
@@ -65,7 +65,7 @@ fn priority(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs
             .iter()
-            .any(|backlog| backlog.needs_attention() && (members > 0 || !backlog.is_brief)),
+            .any(|backlog| backlog.needs_attention() && (members > 0 || !backlog.is_short_lived)),
         members > 0 || backlogs.iter().any(|backlog| backlog.trend() == LagTrend::Reading),
         backlogs.iter().any(Backlog::needs_attention),
     ]
@@ -163,7 +163,7 @@ mod tests {
     fn healthy_groups_do_not_displace_one_that_has_stopped() {
         let reading = Backlog { age_ms: Some(1_000), ..Backlog::default() };
         let stopped = Backlog { stalled_ms: 600_000, ..reading.clone() };
-        let short_lived = Backlog { is_brief: true, ..stopped.clone() };
+        let short_lived = Backlog { is_short_lived: true, ..stopped.clone() };
         let abandoned = Backlog { idle_ms: i64::MAX, ..stopped.clone() };
         let ranks =
             [abandoned, short_lived, reading, stopped].map(|backlog| priority(0, &[backlog]));

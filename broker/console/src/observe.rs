@@ -10,7 +10,7 @@ use server::Broker;
 use server::logs::dirs::space::space;
 use server::peers::clock_check::Skew;
 use server::telemetry::definitions::*;
-use server::telemetry::foreign::*;
+use server::telemetry::jmx_only::*;
 use server::telemetry::queues::{
     SHARE_ARCHIVING, SHARE_BLOCKED, SHARE_HELD, SHARE_SESSIONS, SHARE_WAITING,
 };

@@ -57,7 +57,7 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     if !backlog.needs_attention() || backlog.group.ends_with(COPY_SUFFIX) {
         return None;
     }
-    let was_experiment = backlog.is_brief && backlog.members == 0;
+    let was_experiment = backlog.is_short_lived && backlog.members == 0;
     Some(match backlog.trend() {
         _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),

@@ -261,7 +261,11 @@ fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
         ("a group that has changed its topic", of(moved()), &[(Warning, UnreadTopic)]),
         ("and hangs in the new one", coordinating([moved(), stuck()]), &[(Warning, StuckGroup)]),
         ("a stopped group", of(stopped()), &[(Warning, StoppedGroup)]),
-        ("an experiment", of(Backlog { is_brief: true, ..stopped() }), &[(Notice, StoppedGroup)]),
+        (
+            "an experiment",
+            of(Backlog { is_short_lived: true, ..stopped() }),
+            &[(Notice, StoppedGroup)],
+        ),
         ("a loss", of(in_gap()), &[(Error, DeletedUnread)]),
         (
             "a loss of all records",
@@ -270,7 +274,7 @@ fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
         ),
         (
             "the loss of an experiment",
-            of(Backlog { is_brief: true, ..in_gap() }),
+            of(Backlog { is_short_lived: true, ..in_gap() }),
             &[(Warning, DeletedUnread)],
         ),
         ("an abandoned group", of(Backlog { idle_ms: 25 * HOUR * 1000, ..in_gap() }), &[]),

@@ -31,7 +31,7 @@ messages! {
         /// The time since the group last had a member or committed an offset.
         idle_ms: i64,
         /// True if the group is known to have been active for only a few seconds.
-        is_brief: bool,
+        is_short_lived: bool,
         /// False if the topic is assigned to members, but the group has no offset in it.
         has_committed: bool,
         /// True if the members of a stable consumer group own only partitions of other topics.

@@ -127,7 +127,7 @@ async fn files_are_printed_in_every_suitable_format() {
     assert_eq!(printed(&["verify", "-o", "name"], &stopped_log.subdir), format!("{subdir}\n"));
     let csv = printed(&["verify", "--output", "csv"], &stopped_log.subdir);
     let columns =
-        "directory,segments,batches,records,bytes,holes,first_offset,last_offset,problems\n";
+        "directory,segments,batches,records,bytes,gaps,first_offset,last_offset,problems\n";
     assert!(csv.starts_with(&format!("{columns}{subdir},3,")), "{csv}");
     assert!(csv.ends_with(",0,0,1199,0\n"), "{csv}");
     assert!(

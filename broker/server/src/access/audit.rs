@@ -42,7 +42,7 @@ pub(crate) struct Audit {
     /// The operations that are logged even if they were allowed.
     allowed: Vec<String>,
     denied: Mutex<LogLimit>,
-    left_out: AtomicU64,
+    dropped: AtomicU64,
     lines: mpsc::Sender<String>,
     waiting: Mutex<Option<mpsc::Receiver<String>>>,
     /// The number of lines that are queued but not written yet.
@@ -131,7 +131,7 @@ impl Audit {
         Some(Self {
             allowed: config.audit_log_allowed.clone(),
             denied: Mutex::new(LogLimit::new(Duration::from_secs(1), per_second)),
-            left_out: AtomicU64::new(0),
+            dropped: AtomicU64::new(0),
             lines,
             waiting: Mutex::new(Some(waiting)),
             unwritten: watch::Sender::new(0),
@@ -166,18 +166,18 @@ impl Audit {
         }
         let is_due = event.is_allowed || self.denied.lock().admit(event.client.key(), now.instant);
         // Take and reset the count of dropped lines, so that two threads cannot both report it.
-        let left_out = self.left_out.swap(0, Ordering::Relaxed);
+        let dropped = self.dropped.swap(0, Ordering::Relaxed);
         if is_due && let Ok(slot) = self.lines.try_reserve() {
             // Count the line before sending it, because the writer may decrement the count at once.
             self.unwritten.send_modify(|count| *count += 1);
-            slot.send(line(now, event, left_out));
+            slot.send(line(now, event, dropped));
         } else {
-            self.left_out.fetch_add(left_out + 1, Ordering::Relaxed);
+            self.dropped.fetch_add(dropped + 1, Ordering::Relaxed);
         }
     }
 }
 
-fn line(now: Now, event: Event<'_>, left_out: u64) -> String {
+fn line(now: Now, event: Event<'_>, dropped: u64) -> String {
     let time = Timestamp::from_millisecond(now.wall.get()).unwrap_or_default();
     let mut line = json!({
         "ts": time.to_string(),
@@ -193,8 +193,8 @@ fn line(now: Now, event: Event<'_>, left_out: u64) -> String {
     if let Some(login) = &event.client.login {
         line["login"] = login.as_str().into();
     }
-    if left_out > 0 {
-        line["left_out_before"] = left_out.into();
+    if dropped > 0 {
+        line["dropped_before"] = dropped.into();
     }
     line.to_string()
 }
@@ -259,9 +259,8 @@ mod tests {
         audit.record(at(9), Event { is_allowed: true, ..event });
         let mut waiting = audit.take_receiver().expect("the first call returns the queue");
         let lines: Vec<String> = std::iter::from_fn(|| waiting.try_recv().ok()).collect();
-        let left_out: Vec<bool> =
-            lines.iter().map(|line| line.contains("left_out_before")).collect();
-        assert_eq!(left_out, [false, false, true, false], "{lines:?}");
+        let dropped: Vec<bool> = lines.iter().map(|line| line.contains("dropped_before")).collect();
+        assert_eq!(dropped, [false, false, true, false], "{lines:?}");
         assert_eq!(
             lines[0],
             r#"{"ts":"1970-01-01T00:00:00Z","principal":"User:ada","address":"10.0.0.1","client_id":"\"\n","api":"DeleteTopics","operation":"DELETE","resource":"TOPIC","name":"logs","allowed":false}"#

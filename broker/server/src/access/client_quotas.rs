@@ -228,7 +228,7 @@ mod tests {
         assert_eq!(charge("web", 3_000, 100), 3);
         assert_eq!(charge("app", 1_000, 100), 0, "each client has its own quota");
         assert_eq!(charge("web", 0, 103), 0);
-        assert_eq!(charge("web", 100_000, 103), 100, "a large batch is paid for in full");
+        assert_eq!(charge("web", 100_000, 103), 100, "a large batch counts in full");
         assert_eq!(charge("web", 1_000_000, 103), 300, "the maximum pause");
         let time = |micros, now| charge_for(QuotaKey::RequestTime, "web", micros, now);
         assert_eq!(time(500_000, 200), 0, "half a processor");

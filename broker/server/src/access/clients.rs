@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn invented_names_share_an_entry_and_do_not_hide_other_tenants() {
+    fn excess_client_ids_share_an_entry_and_do_not_hide_other_tenants() {
         let memory_pools = MemoryPools::new(16 << 20, Arc::default());
         let clients = Clients::default();
         let now = Instant::default();

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_needs_the_right_bucket_and_a_garbage_collection_needs_it_alone() {
+    fn a_backup_needs_the_right_bucket_and_a_garbage_collection_needs_exclusive_use() {
         let fresh = with_series(1);
         let id = EpochRangeId { epoch: LeaderEpoch(0), number: 1 };
         let epoch_range = Some((EpochRange { id, first: Offset(0), end: Offset(5) }, id.epoch));

@@ -246,7 +246,9 @@ impl GroupHistory {
                 topic: name.to_string(),
                 members: group.members as i32,
                 idle_ms: (now - self.active_at).max(0),
-                is_brief: self.began_at.is_some_and(|at| self.active_at - at < SHORT_LIVED_MS),
+                is_short_lived: self
+                    .began_at
+                    .is_some_and(|at| self.active_at - at < SHORT_LIVED_MS),
                 is_unassigned: !group.assigned_topics.is_empty()
                     && !group.assigned_topics.contains(name),
                 // Members that have read all remaining records may not commit until the next one

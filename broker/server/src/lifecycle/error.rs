@@ -68,9 +68,9 @@ pub enum StartError {
     /// The metadata log failed while the broker was running.
     #[error("the metadata log has failed, and the broker cannot run without it: {0}")]
     MetadataFailed(String),
-    /// A part of the broker has panicked. Its message is in the log.
+    /// A critical task has panicked. Its message is in the log.
     #[error("{0} has failed; the broker is stopping so that others can take over")]
-    PartFailed(&'static str),
+    TaskFailed(&'static str),
     /// Any other error from the system.
     #[error(transparent)]
     Io(#[from] io::Error),

@@ -286,7 +286,7 @@ impl Node {
         tokio::select! {
             biased;
             Err(why) = metadata => StartError::MetadataFailed(why),
-            part = self.tasks.failed() => StartError::PartFailed(part),
+            task = self.tasks.failed() => StartError::TaskFailed(task),
         }
     }
 

@@ -156,7 +156,7 @@ mod tests {
     /// The value was computed with another implementation. Every later release must be able to
     /// decrypt it.
     #[test]
-    fn a_stored_secret_opens_only_with_its_encoder_secret_and_under_its_key() {
+    fn a_stored_secret_is_decrypted_only_with_its_encoder_secret_and_under_its_key() {
         let stored = "BwcHBwcHBwcHBwcHBwcHB+hvdssSlX7bG3mUhsPgRSFmcPiSSSsV";
         assert_eq!(encrypt("ours", [7; SALT_BYTES], "sasl.password", "hunter2"), stored);
         assert_eq!(decrypt("ours", "sasl.password", stored).as_deref(), Some("hunter2"));

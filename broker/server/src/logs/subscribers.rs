@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_hears_nothing_without_a_change_or_after_it_has_unsubscribed() {
+    fn a_list_is_not_notified_without_a_change_or_after_it_has_unsubscribed() {
         let unchanged =
             after(|hosted, _| hosted.lock().expect("the lock is free").advance_and_wake());
         assert_eq!(unchanged, (vec![], 0));

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_meter_needs_no_calls_and_its_silence_does_not_dilute_new_traffic() {
+    fn an_idle_meter_needs_no_calls_and_its_idle_time_does_not_dilute_new_traffic() {
         let meter = TrafficMeter::default();
         let at = |seconds| Instant(Duration::from_secs(seconds));
         assert_eq!(meter.expire(at(30)), None);

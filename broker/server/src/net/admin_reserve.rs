@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_from_any_address_spares_an_identified_connection() {
+    fn a_flood_from_any_address_does_not_evict_an_identified_connection() {
         let mut reserve = AdminReserve::default();
         let operator = reserve.add([10, 0, 0, 1].into());
         operator.is_identified.store(true, Ordering::Relaxed);

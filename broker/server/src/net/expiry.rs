@@ -38,7 +38,7 @@ impl Expiry {
         let Some(text) = certificate.warning().map(|warning| warning.detail) else { return };
         self.warned_at = Some(Instant::now());
         let expires_at = Timestamp::UNIX_EPOCH + self.expires_at;
-        warn!(ends = %expires_at, "{text}. Replace its file: new connections use the new certificate without a restart");
+        warn!(%expires_at, "{text}. Replace its file: new connections use the new certificate without a restart");
     }
 }
 

@@ -186,7 +186,7 @@ struct TlsConnector(Reloaded<client::tls::Tls>);
 
 impl fmt::Debug for TlsConnector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Outgoing").finish_non_exhaustive()
+        f.debug_struct("TlsConnector").finish_non_exhaustive()
     }
 }
 

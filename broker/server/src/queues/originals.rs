@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_knows_its_decompressed_size_and_opens_only_one_large_batch() {
+    fn a_write_knows_its_decompressed_size_and_decompresses_only_one_large_batch() {
         let selected = originals(&vec![0; 2 * READ_BYTES_MAX], &[]).select(&[1, 2]);
         assert_eq!((selected.end, selected.bytes / READ_BYTES_MAX), (2, 2));
         assert_eq!(

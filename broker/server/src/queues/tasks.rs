@@ -22,7 +22,7 @@ const PRUNE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) fn start(queues: &Arc<Queues>, tasks: &Tasks) {
     tasks.spawn_critical("the delivery to share groups", drive(Arc::clone(queues)));
     tasks.spawn_restartable("the pruning of share states", queues, prune);
-    tasks.spawn_restartable("the hints at backlogs", queues, hints::send);
+    tasks.spawn_restartable("the sending of backlog hints", queues, hints::send);
 }
 
 /// Starts the drivers, and tells them of new metadata. Runs until it is aborted, which also aborts

@@ -199,7 +199,7 @@ macro_rules! observed {
 }
 
 /// Defines observed metrics that only have a name from another program.
-macro_rules! foreign {
+macro_rules! jmx_only {
     (
         $(
             $(#[doc = $help:expr])+
@@ -220,8 +220,8 @@ macro_rules! foreign {
         )+
 
         /// All these metrics, in the order of the document.
-        pub const FOREIGN: &[MetricDefinition] = &[$($name,)+];
+        pub const JMX_ONLY: &[MetricDefinition] = &[$($name,)+];
     };
 }
 
-pub(super) use {counted, foreign, observed};
+pub(super) use {counted, jmx_only, observed};

@@ -12,8 +12,8 @@ use super::definition::{
     observed,
 };
 use super::family::{ByApi, ByChoice, ByError, Metric};
-use super::foreign::FOREIGN;
 use super::histogram::Histogram;
+use super::jmx_only::JMX_ONLY;
 use super::page::Page;
 use super::queues::{self, QueueMetrics};
 use super::traffic::TrafficCounter;
@@ -477,7 +477,7 @@ pub fn all() -> impl Iterator<Item = &'static MetricDefinition> {
         .chain(queues::OBSERVED)
         .chain(LinkMetrics::DEFINITIONS)
         .chain(OBSERVED)
-        .chain(FOREIGN)
+        .chain(JMX_ONLY)
 }
 
 #[cfg(test)]

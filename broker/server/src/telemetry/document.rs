@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use super::definition::MetricDefinition;
 use super::definitions::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
-use super::foreign::FOREIGN;
+use super::jmx_only::JMX_ONLY;
 use super::queues::{self, QueueMetrics};
 
 const INTRODUCTION: &str = "\
@@ -51,7 +51,7 @@ pub fn document() -> String {
     table(&mut text, "State of share groups", queues::OBSERVED);
     table(&mut text, "Links", LinkMetrics::DEFINITIONS);
     table(&mut text, "State at the time of the request", OBSERVED);
-    table(&mut text, "Metrics that only have a JMX exporter name", FOREIGN);
+    table(&mut text, "Metrics that only have a JMX exporter name", JMX_ONLY);
     text.push_str(LEFT_OUT);
     text
 }

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_topic_takes_only_its_own_queues_with_it() {
+    fn deleting_a_topic_removes_only_its_own_queues() {
         let metrics = Metrics::default();
         for (group, topic) in [("g", "a"), ("h:i", "a"), ("g", "a.b"), ("g", "ab"), ("a", "b")] {
             drop(metrics.of_queue(group, topic));

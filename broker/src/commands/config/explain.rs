@@ -53,7 +53,7 @@ fn page(key: &catalogue::Page) -> Page {
         .fact("default", default)
         .fact("changed", key.changed())
         .fact("class", class(row.class))
-        .wide_fact("chapter", key.chapter)
+        .wide_fact("section", key.chapter)
         .wide_fact("secret", Cell::from(serde_json::Value::Bool(row.is_sensitive())));
     let page = optional_fact(page, "unit", key.unit());
     let page = optional_fact(page, "range", range(key));

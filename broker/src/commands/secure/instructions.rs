@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::lines::ClusterSettings;
 use super::renewal::Step;
+use super::settings::ClusterSettings;
 use super::{ADMIN, MONITORING, PASSWORD_FILE};
 
 pub(super) fn for_new_cluster(settings: &ClusterSettings<'_>) -> String {

@@ -4,8 +4,8 @@
 mod authority;
 mod files;
 mod instructions;
-mod lines;
 mod renewal;
+mod settings;
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -20,8 +20,8 @@ use client::properties::Properties;
 use super::generate::{PASSWORD_FILE, monitoring_files};
 use authority::Authority;
 use files::{Files, Readers};
-use lines::{ClusterSettings, HTTP_PORT};
 use renewal::Step;
+use settings::{ClusterSettings, HTTP_PORT};
 
 /// The administrator's settings. If this file exists, the directory already describes a cluster.
 const ADMIN: &str = "admin.properties";

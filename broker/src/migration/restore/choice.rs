@@ -45,7 +45,7 @@ pub(super) struct ChoiceArgs {
     /// The cluster to restore, if the store has backups of several
     #[arg(long, value_name = "CLUSTER_ID", allow_hyphen_values = true)]
     from: Option<String>,
-    /// Take the newest backup even if it is inconsistent: it may have a part of a transaction, and
+    /// Use the newest backup even if it is inconsistent: it may have a part of a transaction, and
     /// some partitions may be behind
     #[arg(long)]
     latest: bool,
@@ -73,7 +73,7 @@ impl Choice {
 }
 
 impl ChoiceArgs {
-    /// Chooses and reads the backup. It never takes an older one in place of one that is damaged or
+    /// Chooses and reads the backup. It never uses an older one in place of one that is damaged or
     /// incomplete.
     pub(super) async fn choose(
         &self,
@@ -153,7 +153,7 @@ impl ChoiceArgs {
                     let age = age(name, node.now());
                     let key = name.key();
                     return Ok(format!(
-                        "take the newest complete backup, which is {age} old and has {partitions}: --backup {key}"
+                        "use the newest complete backup, which is {age} old and has {partitions}: --backup {key}"
                     ));
                 }
                 Err(error @ RestoreError::Store(_)) => return Err(unreadable(&error)),
@@ -184,7 +184,7 @@ impl ChoiceArgs {
         let Cluster { id, backups } = self.cluster(clusters, now)?;
         backups.iter().find(|name| self.allows(name)).ok_or_else(|| {
             Failure::missing(format!("cluster {id} has no consistent backup"))
-                .advise("--latest takes an inconsistent one")
+                .advise("--latest uses an inconsistent one")
         })
     }
 

@@ -161,7 +161,7 @@ impl Report<'_> {
         let newest = own.map(|cluster| &cluster.backups[0]).filter(|newest| *newest != name);
         if let Some(newest) = newest.filter(|newest| newest.kind == BackupKind::Inconsistent) {
             let age = age(newest, self.now);
-            line(out, "newer", &format!("--latest takes an inconsistent backup from {age} ago"))?;
+            line(out, "newer", &format!("--latest uses an inconsistent backup from {age} ago"))?;
         }
         if name.kind == BackupKind::Inconsistent {
             let text = "it is inconsistent: it may have a part of a transaction, and a group may skip records";

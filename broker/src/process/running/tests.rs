@@ -82,7 +82,7 @@ impl TestNode {
             };
             task.inject_panic();
             let why = timeout(LIMIT, running.failed()).await.expect(task.name);
-            assert!(matches!(why, StartError::PartFailed(name) if name == task.name), "{why}");
+            assert!(matches!(why, StartError::TaskFailed(name) if name == task.name), "{why}");
             running.stop().await;
         }
     }

@@ -31,7 +31,7 @@ pub(super) fn of_request(
     let reason = reason(error);
     match status(error) {
         Some(status) if is_temporary(status, code) => {
-            Failure::unavailable(format!("{reason}; the store is overloaded or out of order"))
+            Failure::unavailable(format!("{reason}; the store is overloaded or unavailable"))
         }
         Some(status) => {
             Failure::refused(format!("{reason}; {}", remedy(provider, operation, status, code)))

@@ -497,7 +497,7 @@ async fn a_node_is_restored_only_until_the_new_cluster_has_a_consistent_backup()
 }
 
 #[tokio::test(start_paused = true)]
-async fn missing_history_is_reported_and_leaves_the_incremental_segment_intact() {
+async fn missing_remote_only_records_are_reported_and_leave_the_incremental_segment_intact() {
     let mut setup = varied();
     let disk = MemDisk::new();
     setup

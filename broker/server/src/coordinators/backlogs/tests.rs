@@ -168,7 +168,7 @@ fn a_falling_lag_gives_the_time_to_catch_up() {
 }
 
 #[test]
-fn a_new_coordinator_tells_a_crashed_group_from_an_abandoned_one() {
+fn a_new_coordinator_distinguishes_a_crashed_group_from_an_abandoned_one() {
     let trend = |second| sample(&mut Backlogs::default(), second, 0, [0, 100, 200], 100).trend();
     assert_eq!(
         [130, 1_000, 100_000].map(trend),

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fence_is_told_from_the_operators_own_entries() {
+    fn a_fence_is_distinguished_from_the_operators_own_acls() {
         let allowed = Acl { permission: Permission::Allow, ..denial(ANY, "User:ada") };
         let operators = vec![allowed, denial("closed", ALL_USERS), denial("logs", "User:bob")];
         let topics = topics(&["closed", "logs"]);

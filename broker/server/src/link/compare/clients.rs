@@ -14,7 +14,7 @@ use crate::link::change::context::ChangeContext;
 use crate::link::change::groups::{CONCURRENT_MAX, active_groups, link_groups, transactions};
 
 /// The advice for groups whose offsets at the source are beyond those here.
-pub(super) const FURTHER_AT_SOURCE: &str = "If consumers still use the source, move them, and set \
+pub(super) const AHEAD_AT_SOURCE: &str = "If consumers still use the source, move them, and set \
     their offsets here with `sapwood group seek`. If you have rewound or deleted the groups here, \
     finish with --force.";
 
@@ -46,22 +46,22 @@ impl ChangeContext {
         let found = match self.change.action {
             // A switch observes the members at the source itself, and waits for them to leave.
             LinkAction::Switch => vec![
-                Box::pin(self.further_here()).await?,
+                Box::pin(self.ahead_here()).await?,
                 Box::pin(self.blocked_by_members()).await?,
                 Box::pin(self.running_here()).await?,
                 Box::pin(self.refused_queues()).await?,
             ],
             LinkAction::Finish => vec![
                 Box::pin(self.members_at_source()).await?,
-                Box::pin(self.further_at_source()).await?,
-                Box::pin(self.starts_further_at_source()).await?,
+                Box::pin(self.ahead_at_source()).await?,
+                Box::pin(self.starts_ahead_at_source()).await?,
             ],
         };
         Ok(found.into_iter().flatten().collect())
     }
 
     /// Finds the offsets here that the offset transfer would rewind.
-    async fn further_here(&self) -> Result<Option<FailedPrecondition>, Error> {
+    async fn ahead_here(&self) -> Result<Option<FailedPrecondition>, Error> {
         let mut groups = link_groups(&self.here, &self.source).await?;
         // The offset transfer cannot change a group that has members here.
         for running in active_groups(&self.here, &self.source, |_| true).await? {
@@ -71,8 +71,8 @@ impl ChangeContext {
         compared.retain(|pair| pair.here > Some(pair.source));
         let remedy = "If that lasts for more than a minute, set the same offsets in both clusters \
                       with `sapwood group seek`.";
-        let further = compared.iter().map(ToString::to_string);
-        Ok(FailedPrecondition::of(Check::Groups, "groups are further here", further, remedy))
+        let ahead = compared.iter().map(ToString::to_string);
+        Ok(FailedPrecondition::of(Check::Groups, "groups are ahead here", ahead, remedy))
     }
 
     /// Finds the offsets that the offset transfer cannot store, because their group has members
@@ -102,23 +102,23 @@ impl ChangeContext {
         Ok(FailedPrecondition::of(Check::Groups, problem, blocked, remedy))
     }
 
-    /// Finds the offsets that are further at the source than here.
-    async fn further_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
+    /// Finds the offsets that are higher at the source than here.
+    async fn ahead_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
         let groups = link_groups(&self.there, &self.source).await?;
         let mut compared = self.compare_offsets(&groups).await?;
         compared.retain(|pair| pair.here < Some(pair.source));
-        let further = compared.iter().map(ToString::to_string);
+        let ahead = compared.iter().map(ToString::to_string);
         Ok(FailedPrecondition::of(
             Check::Groups,
-            "groups are further at the source",
-            further,
-            FURTHER_AT_SOURCE,
+            "groups are ahead at the source",
+            ahead,
+            AHEAD_AT_SOURCE,
         ))
     }
 
     /// Returns each offset that the source has for these groups in the link's topics, with ours.
     async fn compare_offsets(&self, groups: &BTreeSet<String>) -> Result<Vec<OffsetPair>, Error> {
-        // Ours are read first, so that a group that runs at the source cannot seem further here.
+        // Ours are read first, so that a group that runs at the source cannot seem ahead here.
         let ours = offsets(&self.here, groups).await?;
         let theirs = offsets(&self.there, groups).await?;
         let mut pairs = Vec::new();

@@ -5,7 +5,7 @@ use client::Error;
 use client::admin::ListedGroup;
 use engine::link::{Check, FailedPrecondition};
 
-use super::clients::FURTHER_AT_SOURCE;
+use super::clients::AHEAD_AT_SOURCE;
 use crate::link::change::context::ChangeContext;
 use crate::link::change::groups::{active_groups, listed_groups};
 use crate::link::queues::{Pass, starts};
@@ -53,13 +53,11 @@ impl ChangeContext {
         ))
     }
 
-    /// Finds the start offsets that are further at the source than here. Their groups would repeat
+    /// Finds the start offsets that are higher at the source than here. Their groups would repeat
     /// records, or could skip their backlog if they have no start offset here.
-    pub(super) async fn starts_further_at_source(
-        &self,
-    ) -> Result<Option<FailedPrecondition>, Error> {
+    pub(super) async fn starts_ahead_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
         let partitions = self.partitions();
-        let mut further = Vec::new();
+        let mut ahead = Vec::new();
         let listed = listed_groups(&self.there, &self.source).await?;
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
             let ours = starts(&self.here, &group, &partitions).await?;
@@ -67,15 +65,15 @@ impl ChangeContext {
             theirs.retain(|topic_partition, start| {
                 *start > ours.get(topic_partition).copied().flatten()
             });
-            further.extend(
+            ahead.extend(
                 theirs.keys().map(|topic_partition| format!("\"{group}\" in {topic_partition}")),
             );
         }
         Ok(FailedPrecondition::of(
             Check::Groups,
-            "share groups are further at the source",
-            further,
-            FURTHER_AT_SOURCE,
+            "share groups are ahead at the source",
+            ahead,
+            AHEAD_AT_SOURCE,
         ))
     }
 }

@@ -18,7 +18,7 @@ use crate::logs::Partitions;
 
 /// The interval between two checks.
 const INTERVAL: Duration = Duration::from_secs(2);
-const PROBE_FILE: &str = ".pulse";
+const PROBE_FILE: &str = ".disk-probe";
 /// The interval at which a network thread is woken during disk operations.
 const WAKE_INTERVAL: Duration = Duration::from_millis(500);
 /// The same interval with several log dirs. Requests for the healthy ones may wait this long when a

@@ -309,9 +309,9 @@ impl Cleaner<'_> {
         let compactions = &self.partitions.compactions;
         match outcome {
             Outcome::Compacted => {
-                let took = self.partitions.node.platform.clock.instant().since(began);
+                let elapsed = self.partitions.node.platform.clock.instant().since(began);
                 info!(
-                        partition = %job.hosted.id, bytes_before = bytes_before.get(), bytes_after = bytes_after.get(), ?took,
+                        partition = %job.hosted.id, bytes_before = bytes_before.get(), bytes_after = bytes_after.get(), ?elapsed,
                         "compacted a log"
                 );
             }

@@ -418,7 +418,8 @@ mod tests {
     }
 
     #[test]
-    fn an_inherited_deletion_expires_by_its_date_once_the_clock_has_been_trusted_for_a_while() {
+    fn an_inherited_deletion_expires_by_its_timestamp_once_the_clock_has_been_trusted_for_a_while()
+    {
         let old = [(DELETION, LAST_WEEK)];
         let mut expiry = Expiry::new(&old);
         expiry.update(old.to_vec(), Instant::default());

@@ -208,7 +208,7 @@ async fn a_complete_query_may_wait_for_its_permit_while_slots_are_scarce() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trickle_does_not_keep_the_overcommit_from_others() {
+async fn a_slow_sender_does_not_keep_the_overcommit_from_others() {
     let memory_pool = memory_pool();
     let (_release, awaited) = oneshot::channel();
     let mut first =
@@ -241,7 +241,7 @@ impl RequestHandler for Parking {
 }
 
 #[tokio::test(start_paused = true)]
-async fn small_requests_that_park_much_memory_stop_at_the_headroom_of_their_tenant() {
+async fn small_parked_requests_that_hold_much_memory_stop_at_the_headroom_of_their_tenant() {
     let memory_pool = memory_pool();
     let mut served = serve_with_pool(memory_pool.clone(), Parking, LARGE_REQUESTS, 100);
     served.send(&["p"; 100]).await;
@@ -358,7 +358,7 @@ async fn huge_requests_wait_without_headroom_and_let_smaller_ones_pass() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trickle_after_a_burst_loses_its_headroom_to_another_tenant_within_seconds() {
+async fn a_slow_sender_after_a_burst_loses_its_headroom_to_another_tenant_within_seconds() {
     let memory_pools = addresses(2);
     let mut hostile = echo_with_pool(&memory_pools[0]);
     hostile.begin(1_000_000, 900_000).await;

@@ -131,7 +131,7 @@ async fn slow_work_loses_its_overcommit_only_if_another_tenant_waits() {
 }
 
 #[test]
-fn another_tenant_overcommits_next_and_a_cancelled_waiter_passes_its_grant_on() {
+fn another_tenant_overcommits_next_and_a_cancelled_waiter_passes_the_overcommit_on() {
     let (_, [ada, bob]) = memory_pools();
     let _held = ada.reserve(MemoryCategory::Responses, 100);
     let [mut first, mut large, mut small] = [&ada, &ada, &bob].map(Task::of);

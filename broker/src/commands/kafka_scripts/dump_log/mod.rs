@@ -7,6 +7,7 @@
 //!
 //! Batches from before Kafka 0.11 are printed without their records.
 
+mod auxiliary_files;
 mod batches;
 mod decoder;
 mod index;
@@ -14,7 +15,6 @@ mod log;
 mod mismatches;
 mod options;
 mod paths;
-mod small;
 mod time_index;
 
 use std::path::Path;
@@ -53,8 +53,8 @@ fn files(parsed: &Parsed, output: &mut Output) -> Result<(), JavaException> {
             Some("log" | "checkpoint") => log::dump(path, parsed, output, &mut mismatches)?,
             Some("index") => index::dump(path, parsed, output, &mut mismatches)?,
             Some("timeindex") => time_index::dump(path, parsed, output, &mut mismatches)?,
-            Some("snapshot") => small::snapshot(path, output)?,
-            Some("txnindex") => small::transactions(path, output)?,
+            Some("snapshot") => auxiliary_files::snapshot(path, output)?,
+            Some("txnindex") => auxiliary_files::transactions(path, output)?,
             _ => output.error(format!("Ignoring unknown file {file}")),
         }
     }

@@ -3,10 +3,10 @@
 //! There is a module for each kind of file. Each prints its items through the [`Printer`]: as a
 //! line of text, a line of JSON, or an item of YAML.
 
+mod auxiliary_files;
 mod batches;
 mod indexes;
 mod printer;
-mod small;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -125,14 +125,16 @@ impl Dump {
                 FileKind::Log => batches::dump(path, &self.options(), printer),
                 FileKind::OffsetIndex => indexes::offsets(path, name.base, printer),
                 FileKind::TimeIndex => indexes::times(path, name.base, printer),
-                FileKind::TransactionIndex => small::transactions(path, name.base, printer),
+                FileKind::TransactionIndex => {
+                    auxiliary_files::transactions(path, name.base, printer)
+                }
                 FileKind::TransactionChecksum => Ok(()),
-                FileKind::ProducerSnapshot => small::snapshot(path, printer),
+                FileKind::ProducerSnapshot => auxiliary_files::snapshot(path, printer),
             },
-            Content::Epochs => small::epochs(path, printer),
-            Content::PartitionMetadata => small::partition_metadata(path, printer),
-            Content::Identity => small::identity(path, printer),
-            Content::Checkpoint(kind) => small::checkpoint(path, kind, printer),
+            Content::Epochs => auxiliary_files::epochs(path, printer),
+            Content::PartitionMetadata => auxiliary_files::partition_metadata(path, printer),
+            Content::Identity => auxiliary_files::identity(path, printer),
+            Content::Checkpoint(kind) => auxiliary_files::checkpoint(path, kind, printer),
         };
         done.map_err(|error| cannot_read(path, &error))
     }

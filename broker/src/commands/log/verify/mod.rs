@@ -28,7 +28,7 @@ use report::Report;
 /// The arguments of `sapwood log verify`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 no problems, 1 problems found. Holes between offsets are normal in compacted \
+    after_help = "Exit codes: 0 no problems, 1 problems found. Gaps between offsets are normal in compacted \
                         topics; they are counted, but are not a problem."
 )]
 pub struct Verify {

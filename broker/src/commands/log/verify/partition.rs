@@ -69,7 +69,7 @@ impl PartitionReport {
         self.batches += scan.batches.len() as u64;
         self.records += scan.records;
         self.bytes += scan.bytes;
-        self.holes += scan.holes;
+        self.gaps += scan.gaps;
         self.first = self.first.or(scan.batches.first().map(|seen| seen.base_offset));
         self.last = scan.state.last_offset;
         self.problems.extend(scan.problems);

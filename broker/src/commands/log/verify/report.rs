@@ -14,7 +14,7 @@ const COLUMNS: &[Column] = &[
     Column::number("batches"),
     Column::number("records"),
     Column::number("bytes"),
-    Column::number("holes"),
+    Column::number("gaps"),
     Column::number("first_offset"),
     Column::number("last_offset"),
     Column::number("problems"),
@@ -40,7 +40,7 @@ pub(super) struct PartitionReport {
     pub(super) records: u64,
     pub(super) bytes: u64,
     /// The number of gaps between the offsets of batches.
-    pub(super) holes: u64,
+    pub(super) gaps: u64,
     pub(super) first: Option<Offset>,
     pub(super) last: Option<Offset>,
     pub(super) problems: Vec<Problem>,
@@ -95,16 +95,16 @@ impl PartitionReport {
             0 => paint_state("status", "ok"),
             count => paint_state("problems", &counted(count as u64, "problem")),
         };
-        let holes = match self.holes {
+        let gaps = match self.gaps {
             0 => String::new(),
-            count => format!(", {}", counted(count, "hole")),
+            count => format!(", {}", counted(count, "gap")),
         };
         let offsets = match (self.first, self.last) {
             (Some(first), Some(last)) => format!("offsets {first}..{last}"),
             _ => "empty".into(),
         };
         let line = format!(
-            "{}: {offsets}, {}, {}, {}, {} bytes{holes}: {state}",
+            "{}: {offsets}, {}, {}, {}, {} bytes{gaps}: {state}",
             self.dir.display(),
             counted(self.segments, "segment"),
             counted_as(self.batches, "batch", "batches"),
@@ -122,7 +122,7 @@ impl PartitionReport {
             "batches": self.batches,
             "records": self.records,
             "bytes": self.bytes,
-            "holes": self.holes,
+            "gaps": self.gaps,
             "first_offset": self.first.map(Offset::get),
             "last_offset": self.last.map(Offset::get),
             "problems": self.problems.iter().map(Problem::json).collect::<Vec<_>>(),
@@ -176,7 +176,7 @@ impl Report {
                 partition.batches.into(),
                 partition.records.into(),
                 partition.bytes.into(),
-                partition.holes.into(),
+                partition.gaps.into(),
                 partition.first.into(),
                 partition.last.into(),
                 partition.problems.len().into(),

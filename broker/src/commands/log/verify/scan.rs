@@ -37,7 +37,7 @@ pub(super) struct Scan {
     pub(super) batches: Vec<BatchSummary>,
     pub(super) records: u64,
     pub(super) bytes: u64,
-    pub(super) holes: u64,
+    pub(super) gaps: u64,
     /// The first offset of each leader epoch.
     pub(super) epochs: Vec<FirstOffset>,
     pub(super) state: ScanState,
@@ -111,7 +111,7 @@ impl Scan {
         }
         let follows = self.state.last_offset.map(|last| last.get() + 1);
         if follows.is_some_and(|next| header.base_offset.get() > next) {
-            self.holes += 1;
+            self.gaps += 1;
         }
         self.bytes += batch.size_in_bytes() as u64;
         self.state = ScanState {

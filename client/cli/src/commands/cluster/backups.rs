@@ -38,7 +38,7 @@ enum Action {
     /// Give up the backups of clusters that this one was not restored from, and the records that
     /// only they have
     Discard(Change),
-    /// Begin again in an empty store, after the objects of the old one were lost
+    /// Initialize an empty store, after the objects of the old one were lost
     Init(Change),
 }
 
@@ -172,12 +172,12 @@ impl Change {
             );
         }
         if self.confirm.dry_run {
-            return Ok(writeln!(out, "would begin again in the empty store: {consequence}")?);
+            return Ok(writeln!(out, "would initialize the empty store: {consequence}")?);
         }
         self.confirm
-            .ask(&self.brokers, &format!("begin again in the empty store? Then {consequence}"))?;
+            .ask(&self.brokers, &format!("initialize the empty store? Then {consequence}"))?;
         admin.ask_any(&InitializeStore {}, "initialize the store").await?;
-        Ok(writeln!(out, "began again in the empty store: {consequence}")?)
+        Ok(writeln!(out, "initialized the empty store: {consequence}")?)
     }
 }
 

@@ -68,9 +68,9 @@ pub enum Cluster {
     Features(features::Features),
     /// Enable the features of a new release, once every broker runs it
     Upgrade(features::Upgrade),
-    /// Close a broker, or some of its log directories, to new replicas
+    /// Stop placing new replicas on a broker, or on some of its log directories
     Cordon(cordon::Cordon),
-    /// Open a cordoned broker, or some of its log directories, to new replicas again
+    /// Allow new replicas on a cordoned broker again, or on some of its log directories
     Uncordon(cordon::Cordon),
     /// Cordon brokers or log directories and move all their replicas elsewhere, before removal
     Drain(moves::Drain),

@@ -258,7 +258,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_window_sees_a_huge_batch_in_parts() {
+    fn a_huge_batch_is_passed_to_the_window_in_parts() {
         let count = RECORDS_MAX as i64 * 3 / 2;
         let mut huge = BatchBuilder::new(BatchOptions::default());
         for _ in 0..count {

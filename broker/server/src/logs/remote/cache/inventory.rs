@@ -307,7 +307,7 @@ impl<K: Copy + Ord, V> Inventory<K, V> {
 
     fn unlink(&mut self, key: K) -> Option<Item<V>> {
         let item = self.items.remove(&key)?;
-        let tenant_items = self.tenants.get_mut(&item.owner).expect("each item has a holder");
+        let tenant_items = self.tenants.get_mut(&item.owner).expect("each item has an owner");
         tenant_items.items -= 1;
         tenant_items.charged_bytes -= item.charged_bytes();
         self.used -= item.used_bytes();
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn an_item_is_loaded_once_and_stays_until_its_reader_has_come() {
+    fn an_item_is_loaded_once_and_stays_until_it_is_read() {
         let mut cache = SmallInventory::default();
         cache.request("ada", Priority::Awaited, [0, 0, 1, 2, 3, 4, 5]);
         assert_eq!(cache.load(40, START), [0, 1, 2, 3]);
@@ -454,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_beyond_its_share_gives_way() {
+    fn a_tenant_beyond_its_share_has_its_items_evicted() {
         let mut cache = SmallInventory::default();
         cache.request("eve", Priority::Ahead, 0..4);
         cache.load(40, START);

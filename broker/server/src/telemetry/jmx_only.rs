@@ -4,9 +4,9 @@
 //! cannot. Metrics that are not measured are omitted, so that a panel stays empty instead of
 //! showing a wrong value; [`super::document`] lists them.
 
-use super::definition::{Compat, MetricDefinition, MetricKind, foreign};
+use super::definition::{Compat, MetricDefinition, MetricKind, jmx_only};
 
-foreign! {
+jmx_only! {
     /// The duration of requests in milliseconds, by API. The quantiles cover the last five minutes
     /// and are estimated from a histogram; the sum and count cover all requests. Native:
     /// `sapwood_request_seconds`.

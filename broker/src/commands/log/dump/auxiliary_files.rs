@@ -1,5 +1,5 @@
-//! Prints the small files: snapshots, transaction indexes, checkpoints, and the identities of log
-//! dirs and partitions.
+//! Prints the auxiliary files: snapshots, transaction indexes, checkpoints, and the identities of
+//! log dirs and partitions.
 
 use std::io;
 use std::path::Path;
