@@ -199,7 +199,7 @@ pub(crate) fn slice_of<O: HoldsMap>(owner: Arc<O>, range: Range<u64>) -> Bytes {
 }
 
 impl<O: HoldsMap> AsRef<[u8]> for Slice<O> {
-    #[expect(unsafe_code, reason = "lends memory of the window")]
+    #[expect(unsafe_code, reason = "builds a slice from the mapped memory")]
     fn as_ref(&self) -> &[u8] {
         // SAFETY: the range was below `readable` when the slice was made (asserted in `slice_of`),
         // `readable` only rises and is at most the window's length, nothing below it is written

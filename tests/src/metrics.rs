@@ -115,7 +115,7 @@ impl MetricsFixture {
             client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
         let transactional_topic = client.create(NewTopic::new("ledger").partitions(1)).await?;
         let undecided =
-            client.leave_open("undecided", Record::new(transactional_topic, "a coin")).await?;
+            client.leave_open("undecided", Record::new(transactional_topic, "a value")).await?;
         crate::process::run_sapwood(
             &broker.address().to_string(),
             "quota set --topic observed --storage 1TiB",

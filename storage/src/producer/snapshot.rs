@@ -58,12 +58,12 @@ pub struct Snapshot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CorruptSnapshot {
     /// The file is shorter or longer than its header says.
-    #[error("the file has {found} bytes, but its header declares {announced:?} rows")]
+    #[error("the file has {found} bytes, but its header declares {declared:?} rows")]
     Length {
         /// Its length.
         found: usize,
         /// The number of rows in its header, if there is a header.
-        announced: Option<i32>,
+        declared: Option<i32>,
     },
     /// A version other than 1.
     #[error("unknown version {0}")]
@@ -156,7 +156,7 @@ impl Snapshot {
 
 /// Checks the header and the CRC, and splits the rest into rows.
 fn split_rows(bytes: &[u8]) -> Result<&[[u8; ROW_LEN]], CorruptSnapshot> {
-    let short = CorruptSnapshot::Length { found: bytes.len(), announced: None };
+    let short = CorruptSnapshot::Length { found: bytes.len(), declared: None };
     let (version, rest) = bytes.split_first_chunk().ok_or(short)?;
     let (crc, checksummed) = rest.split_first_chunk().ok_or(short)?;
     let (count, rows) = checksummed.split_first_chunk().ok_or(short)?;
@@ -169,10 +169,10 @@ fn split_rows(bytes: &[u8]) -> Result<&[[u8; ROW_LEN]], CorruptSnapshot> {
     if stored != computed {
         return Err(CorruptSnapshot::Crc { stored, computed });
     }
-    let announced = i32::from_be_bytes(*count);
+    let declared = i32::from_be_bytes(*count);
     let (rows, rest) = rows.as_chunks();
-    if !rest.is_empty() || usize::try_from(announced) != Ok(rows.len()) {
-        return Err(CorruptSnapshot::Length { found: bytes.len(), announced: Some(announced) });
+    if !rest.is_empty() || usize::try_from(declared) != Ok(rows.len()) {
+        return Err(CorruptSnapshot::Length { found: bytes.len(), declared: Some(declared) });
     }
     Ok(rows)
 }

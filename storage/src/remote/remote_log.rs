@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_later_generation_replaces_spans_and_never_those_of_a_history() {
+    fn only_a_later_generation_replaces_epoch_ranges_and_only_in_a_compacted_log() {
         let first = 1 << 32;
         let second = 2 << 32;
         let mut log = RemoteLog::default();

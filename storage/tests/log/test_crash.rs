@@ -305,7 +305,7 @@ fn a_power_cut_loses_no_flushed_records_and_leaves_no_gaps() {
         }
         visited += changes;
     }
-    assert!(visited > 300, "only {visited} changes were visited");
+    assert!(visited > 300, "only {visited} changes were tested");
 }
 
 #[test]
@@ -385,7 +385,7 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
             crate::support::append(&mut log, batch_of(&[time], 3000, options)).expect("appended");
         }
         crate::support::flush(&mut log);
-        log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
+        log.truncate_to(Offset(2), |_| Ok(())).expect("truncated");
         drop(log);
         disk.crash(seed);
         let (mut log, _) = open_with(

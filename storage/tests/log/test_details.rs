@@ -134,7 +134,7 @@ fn a_duplicate_batch_is_not_written_and_returns_its_first_offsets() {
         .0;
         assert!(append(&mut log, sent(2)).expect("known").duplicate, "after a restart too");
     }
-    log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
+    log.truncate_to(Offset(2), |_| Ok(())).expect("truncated");
     assert!(
         !append(&mut log, sent(2)).expect("appended").duplicate,
         "truncated batches are unknown"
@@ -203,7 +203,7 @@ fn a_failed_write_fences_the_log_and_is_truncated_by_recovery() {
         open_context(false, Offset::ZERO),
     );
     assert_eq!(log.end_offset(), Offset(1));
-    assert_eq!(report.truncated.expect("half a batch was cut").at, Offset(1));
+    assert_eq!(report.truncated.expect("half a batch was truncated").at, Offset(1));
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn a_flush_does_not_cover_records_appended_after_a_truncation() {
     append(&mut log, batch(&[1], 100)).expect("appended");
     append(&mut log, batch(&[2], 100)).expect("appended");
     let task = log.unflushed().expect("unsynced");
-    log.truncate_to(Offset(1), |_| Ok(())).expect("cut");
+    log.truncate_to(Offset(1), |_| Ok(())).expect("truncated");
     append(&mut log, batch(&[3], 100)).expect("appended");
     let flushed = task.run().expect("synced");
     log.flushed(flushed);
@@ -237,7 +237,7 @@ fn a_flush_does_not_cover_records_appended_after_a_truncation() {
 }
 
 #[test]
-fn a_flush_of_a_sealed_segment_does_not_cut_it_after_a_truncation_has_reopened_it() {
+fn a_flush_of_a_sealed_segment_does_not_shrink_it_after_a_truncation_has_reopened_it() {
     let disk = mem_disk();
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
     let mut log = open(&disk.any(), config);
@@ -245,7 +245,7 @@ fn a_flush_of_a_sealed_segment_does_not_cut_it_after_a_truncation_has_reopened_i
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
     let task = log.unflushed().expect("unsynced");
-    log.truncate_to(Offset(1), |_| Ok(())).expect("cut into the first segment");
+    log.truncate_to(Offset(1), |_| Ok(())).expect("truncated into the first segment");
     append(&mut log, batch(&[9], 700)).expect("appended");
     let flushed = task.run().expect("synced");
     log.flushed(flushed);
@@ -261,7 +261,7 @@ fn slices_that_were_read_outlive_truncation_retention_and_the_log() {
         append(&mut log, batch(&[time], 200)).expect("appended");
     }
     let bytes = read(&log, Offset(3), all(log.end_offset()));
-    log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
+    log.truncate_to(Offset(2), |_| Ok(())).expect("truncated");
     log.release_preallocated().expect("trimmed");
     log.remove().expect("removed");
     assert!(!bytes.is_empty());
@@ -335,7 +335,7 @@ fn records_without_a_timestamp_are_as_old_as_the_last_write() {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
     assert_eq!(log.segments().count(), 1);
-    log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
+    log.truncate_to(Offset(2), |_| Ok(())).expect("truncated");
     assert_eq!(ages(&log), [Some(WRITTEN)]);
 }
 
@@ -413,7 +413,7 @@ fn missing_and_damaged_indexes_are_rebuilt() {
 fn overwrite(disk: &MemDisk, path: &Path, bytes: &[u8]) {
     use storage::disk::DiskFile;
     let file = disk.open(path, OpenMode::Write).expect("opened");
-    file.set_len(0).expect("cut");
+    file.set_len(0).expect("truncated");
     file.write_at(&[std::io::IoSlice::new(bytes)], 0).expect("written");
 }
 

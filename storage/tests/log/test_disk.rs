@@ -27,7 +27,7 @@ fn keeps_the_contract_with(disk: &AnyDisk, root: &Path, adapt: fn(AnyFile) -> An
     let path = root.join("a");
     let other = root.join("b");
     let file = disk.open(&path, OpenMode::CreateNew).map(adapt).expect("a new file");
-    assert!(disk.open(&path, OpenMode::CreateNew).is_err(), "the name is taken");
+    assert!(disk.open(&path, OpenMode::CreateNew).is_err(), "the file exists");
 
     file.write_at(&[IoSlice::new(b"hello "), IoSlice::new(b""), IoSlice::new(b"log")], 2)
         .expect("written");
@@ -276,7 +276,7 @@ fn resident_bytes() -> u64 {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
-fn allocated_space_takes_no_memory() {
+fn allocated_space_uses_no_memory() {
     let disk = MemDisk::new();
     let before = resident_bytes();
     for iteration in 0..100 {

@@ -18,7 +18,7 @@ fn a_log_truncated_to_nothing_accepts_appends() {
     let disk = mem_disk();
     let mut log = open(&disk.any(), LogConfig { segment_ms: 1000, ..LogConfig::default() });
     append(&mut log, batch(&[1], 100)).expect("appended");
-    log.truncate_to(Offset::ZERO, |_| Ok(())).expect("cut");
+    log.truncate_to(Offset::ZERO, |_| Ok(())).expect("truncated");
     let mut later = in_epoch(0);
     later.now = TimestampMs(5000);
     log.append_leader(vec![batch(&[1], 100)], later).expect("appended");

@@ -168,9 +168,13 @@ fn checkpoints_are_lowered_before_a_truncation() {
     assert_eq!((log.end_offset(), disk.changes()), (Offset(16), before));
     let mut lowered = None;
     let end = log.truncate_to(Offset(5), |end| {
-        assert_eq!(disk.changes(), before, "nothing is cut yet");
+        assert_eq!(disk.changes(), before, "nothing is truncated yet");
         lowered = Some(end);
         Ok(())
     });
-    assert_eq!((end.expect("cut"), lowered), (Offset(4), Some(Offset(4))), "a batch boundary");
+    assert_eq!(
+        (end.expect("truncated"), lowered),
+        (Offset(4), Some(Offset(4))),
+        "a batch boundary"
+    );
 }

@@ -474,7 +474,7 @@ fn files_of_a_later_release_are_rejected_and_not_treated_as_damaged() {
             };
             assert!(
                 logs(files(&disk.any(), Path::new(DIR))) == logs(before),
-                "no record is cut off"
+                "no record is truncated"
             );
         }
     }

@@ -59,7 +59,7 @@ fn a_time_index_that_lost_its_end_does_not_make_a_segment_older() {
     let (disk, log) = timed();
     let log = reopen(&disk, log, || {
         let index = disk.open(&path("00000000000000000000.timeindex"), OpenMode::Write);
-        index.expect("there").set_len(12).expect("cut");
+        index.expect("there").set_len(12).expect("truncated");
     });
     let second = log.segments().nth(1).expect("a second segment").base_offset;
     let largest = (second.get() - 1) * 1000;

@@ -47,7 +47,7 @@ fn lost_range(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64
 
 fn cut(disk: &MemDisk, base: i64, len: u64) {
     let file = disk.open(&segment(base), OpenMode::Write).expect("there");
-    file.set_len(len).expect("cut");
+    file.set_len(len).expect("truncated");
 }
 
 /// Missing records used to go unnoticed, after a clean shutdown as well as after a crash.

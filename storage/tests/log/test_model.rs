@@ -16,7 +16,7 @@ use crate::support::{
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    Append { batches: Vec<(usize, usize)>, epochs_on: i32, time: i64 },
+    Append { batches: Vec<(usize, usize)>, epoch_increase: i32, time: i64 },
     Follow { records: usize, len: usize },
     Read { from: Index, up_to: Index, max_bytes: usize, at_least_one: bool },
     FindTimestamp(i64),
@@ -28,7 +28,7 @@ pub(crate) enum Step {
     CloseAndOpen,
     DropAndOpen,
     EvictIdle,
-    GiveBackSpace,
+    ReleasePreallocated,
 }
 
 pub(crate) fn step() -> impl Strategy<Value = Step> {
@@ -36,7 +36,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
     let batches = prop::collection::vec((1..5usize, sizes), 1..4);
     prop_oneof![
         12 => (batches, 0..2i32, -20..50i64)
-            .prop_map(|(batches, epochs_on, time)| Step::Append { batches, epochs_on, time }),
+            .prop_map(|(batches, epoch_increase, time)| Step::Append { batches, epoch_increase, time }),
         2 => (1..4usize, 1..300usize).prop_map(|(records, len)| Step::Follow { records, len }),
         6 => (any::<Index>(), any::<Index>(), 0..6000usize, any::<bool>()).prop_map(
             |(from, up_to, max_bytes, at_least_one)| Step::Read { from, up_to, max_bytes, at_least_one }
@@ -50,7 +50,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
         2 => Just(Step::CloseAndOpen),
         2 => Just(Step::DropAndOpen),
         1 => Just(Step::EvictIdle),
-        1 => Just(Step::GiveBackSpace),
+        1 => Just(Step::ReleasePreallocated),
     ]
 }
 
@@ -94,7 +94,9 @@ impl Pair {
         let end = self.model.end();
         let pick = |index: &Index| start + index.index((end - start + 1) as usize) as i64;
         match step {
-            Step::Append { batches, epochs_on, time } => self.append(batches, *epochs_on, *time),
+            Step::Append { batches, epoch_increase, time } => {
+                self.append(batches, *epoch_increase, *time)
+            }
             Step::Follow { records, len } => self.follow(*records, *len),
             Step::Read { from, up_to, max_bytes, at_least_one } => {
                 let log = self.log.as_ref().expect("open");
@@ -109,14 +111,14 @@ impl Pair {
             }
             Step::Truncate(at) => {
                 let at = Offset(at.index((end + 1) as usize) as i64);
-                let found = self.log().truncate_to(at, |_| Ok(())).expect("cut");
+                let found = self.log().truncate_to(at, |_| Ok(())).expect("truncated");
                 if at < Offset(end) {
                     self.model.truncate(at.get());
                 }
                 assert_eq!(found, Offset(self.model.end()), "the end after a truncation");
             }
             Step::StartOver(at) => {
-                self.log().truncate_fully_and_start_at(Offset(*at), |_| Ok(())).expect("cut");
+                self.log().truncate_fully_and_start_at(Offset(*at), |_| Ok(())).expect("truncated");
                 self.model.start_over(*at);
             }
             Step::AdvanceStart(at) => {
@@ -144,7 +146,7 @@ impl Pair {
                 self.reopen(false);
             }
             Step::EvictIdle => self.log().evict_idle(),
-            Step::GiveBackSpace => self.log().release_preallocated().expect("cut"),
+            Step::ReleasePreallocated => self.log().release_preallocated().expect("released"),
         }
         let log = self.log.as_ref().expect("open");
         match step {
@@ -155,8 +157,8 @@ impl Pair {
         }
     }
 
-    fn append(&mut self, sizes: &[(usize, usize)], epochs_on: i32, time: i64) {
-        let epoch = self.model.epoch + epochs_on;
+    fn append(&mut self, sizes: &[(usize, usize)], epoch_increase: i32, time: i64) {
+        let epoch = self.model.epoch + epoch_increase;
         let made: Vec<_> = sizes
             .iter()
             .map(|(records, len)| {

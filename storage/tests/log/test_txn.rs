@@ -157,12 +157,16 @@ fn truncating_the_log_truncates_the_transaction_index() {
         let mut log = open(&disk.any(), LogConfig { segment_bytes: 300, ..LogConfig::default() });
         assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
         flush(&mut log);
-        let end = log.truncate_to(Offset(to), |_| Ok(())).expect("cut");
+        let end = log.truncate_to(Offset(to), |_| Ok(())).expect("truncated");
         assert_eq!(listed(&disk), expected(end), "cut at {to}");
         let again = written().into_iter().filter(|batch| batch.header().base_offset >= end);
         assert!(again.into_iter().all(|batch| follow(&mut log, batch)));
         flush(&mut log);
-        assert_eq!(listed(&disk), expected(log.end_offset()), "cut at {to} and written again");
+        assert_eq!(
+            listed(&disk),
+            expected(log.end_offset()),
+            "truncated to {to} and written again"
+        );
     }
 }
 

@@ -30,7 +30,7 @@ const IN_FLIGHT_MAX: Duration = Duration::from_millis(500);
 const RESUMED_RECORDS: usize = 100;
 
 /// The clients' topic. Broker 1 leads all partitions at first.
-const TOPIC: &str = "trial";
+const TOPIC: &str = "chaos";
 
 /// A running chaos test. The clients are dropped first, as they run on the network of `lab`.
 #[derive(Debug)]

@@ -26,7 +26,7 @@ enum Fault {
     WithoutPower,
     FullDisk,
     HangingDisk,
-    NarrowLink,
+    LowBandwidth,
 }
 
 const FAULTS: [Fault; 7] = [
@@ -36,7 +36,7 @@ const FAULTS: [Fault; 7] = [
     Fault::WithoutPower,
     Fault::FullDisk,
     Fault::HangingDisk,
-    Fault::NarrowLink,
+    Fault::LowBandwidth,
 ];
 
 /// A random sequence of faults.
@@ -63,8 +63,8 @@ impl Walk {
             vec![*hosts.choose(&mut self.rng).expect("the list is not empty")]
         };
         let length = Duration::from_millis(self.rng.random_range(LENGTHS_MS));
-        println!("{fault:?} {victims:?} for {length:?}, cut {cut:?}");
-        lab.network.cut(cut).expect("cut the network");
+        println!("{fault:?} {victims:?} for {length:?}, network partition {cut:?}");
+        lab.network.cut(cut).expect("partition the network");
         for victim in &victims {
             begin(fault, *victim, lab);
         }
@@ -112,7 +112,7 @@ fn begin(fault: Fault, victim: Host, lab: &mut Lab) {
         }
         Fault::FullDisk => machine(lab, victim).disk.fill(0),
         Fault::HangingDisk => machine(lab, victim).disk.hang(),
-        Fault::NarrowLink => lab.network.limit_bandwidth(victim, Some(500)),
+        Fault::LowBandwidth => lab.network.limit_bandwidth(victim, Some(500)),
     };
     begun.unwrap_or_else(|error| panic!("{fault:?} {victim:?}: {error:#}"));
 }
@@ -132,7 +132,7 @@ fn end(fault: Fault, victim: Host, lab: &mut Lab) {
         }
         Fault::FullDisk => machine(lab, victim).disk.free_space(),
         Fault::HangingDisk => machine(lab, victim).disk.resume(),
-        Fault::NarrowLink => lab.network.limit_bandwidth(victim, None),
+        Fault::LowBandwidth => lab.network.limit_bandwidth(victim, None),
     };
     ended.unwrap_or_else(|error| panic!("after {fault:?} {victim:?}: {error:#}"));
 }

@@ -93,8 +93,8 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
         &[
             field("step", BYTE),
             field("attempt", INT64),
-            field("chain", UUID),
-            field("round", INT64),
+            field("series", UUID),
+            field("backup_generation", INT64),
         ],
     ),
     (

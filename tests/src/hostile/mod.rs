@@ -229,7 +229,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_crowd_is_a_valid_request_within_its_limit() {
+    fn every_large_request_is_valid_and_within_its_limit() {
         let mut problems = Vec::new();
         let all = SUPPORTED.iter().flat_map(|(key, versions)| shapes(*key, versions.clone()));
         for large_request in all.flatten() {
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn each_shape_of_an_api_is_attacked_in_its_newest_version() {
+    fn each_layout_of_a_request_is_attacked_in_its_newest_version() {
         let versions = |key, versions| -> Vec<i16> {
             shapes(key, versions).iter().map(|large_requests| large_requests[0].version).collect()
         };

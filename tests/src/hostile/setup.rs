@@ -128,7 +128,7 @@ impl Ports {
                 let response = client.call(9, &request);
                 (response.responses[0].partition_responses[0].error_code == 0).then_some(())
             };
-            wait::until("a write", LIMIT, write).expect("the topic takes records");
+            wait::until("a write", LIMIT, write).expect("the topic accepts records");
         }
     }
 

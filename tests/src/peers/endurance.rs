@@ -120,7 +120,7 @@ impl Endurance {
     pub fn finish(&self, shipping: &mut Child) -> Result<()> {
         fs::write(self.dir.path().join("stop"), "").context("tell the client to stop")?;
         let status = shipping.wait(LIMIT)?;
-        ensure!(status.success(), "the client saw faults\n{}", shipping.output_tail());
+        ensure!(status.success(), "the client saw errors\n{}", shipping.output_tail());
         println!("{}", shipping.output());
         Ok(())
     }

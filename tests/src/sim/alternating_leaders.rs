@@ -17,7 +17,7 @@ use super::network::{Flow, PacketFault};
 use super::topics::topic;
 use super::world::{PORT, World};
 
-const NAME: &str = "seesaw";
+const NAME: &str = "alternating";
 const ID: u32 = 95;
 
 /// The time for which the brokers are separated. The follower has left the ISR by then.
@@ -29,10 +29,10 @@ pub(super) async fn alternate_leaders(world: World, pair: [NodeId; 2], steps: u3
     let [one, other] = pair.map(|id| world.host(id));
     let flows = [Flow::to_port(&one, &other, PORT), Flow::to_port(&other, &one, PORT)];
     let until = Instant::now() + DURATION;
-    world.network.add_fault(&flows, PacketFault::Silence);
+    world.network.add_fault(&flows, PacketFault::Blackhole);
     let _ = timeout_at(until, alternate(&world, pair, steps)).await;
     sleep_until(until).await;
-    world.network.heal(&flows, PacketFault::Silence);
+    world.network.heal(&flows, PacketFault::Blackhole);
 }
 
 async fn alternate(world: &World, mut pair: [NodeId; 2], steps: u32) -> Result<(), Error> {

@@ -147,7 +147,7 @@ pub(super) async fn lose_last(
     let flows: Vec<Flow> =
         followers.map(|other| Flow::to_port(&world.host(other), &host, PORT)).collect();
     for flow in flows.chunks(1) {
-        world.network.add_fault(flow, PacketFault::Silence);
+        world.network.add_fault(flow, PacketFault::Blackhole);
         fleet.supervise(Instant::now() + gap).await;
     }
     let leads_alone = || {
@@ -169,7 +169,7 @@ pub(super) async fn lose_last(
             process.disk.restore(&subdir, None);
         }
     }
-    world.network.heal(&flows, PacketFault::Silence);
+    world.network.heal(&flows, PacketFault::Blackhole);
     fleet.start().await;
     is_lost
 }

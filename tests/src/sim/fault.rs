@@ -44,17 +44,17 @@ pub(super) enum NodeFault {
     /// same machines work.
     StallConnections {
         percent: u8,
-        lasts: Duration,
+        duration: Duration,
     },
     /// Every sync takes this long for a while.
     SlowDisk {
         latency: Duration,
-        lasts: Duration,
+        duration: Duration,
     },
     /// The disk has only this many free bytes for a while.
     FullDisk {
         free_bytes: u64,
-        lasts: Duration,
+        duration: Duration,
     },
     /// The `nth` operation of this kind fails. The operator restarts the broker.
     FailingDisk {
@@ -70,12 +70,12 @@ pub(super) enum NodeFault {
     },
     /// All packets to and from the victim are lost, without an error.
     Isolate {
-        lasts: Duration,
+        duration: Duration,
     },
     /// All packets to and from the victim are delayed for a while, so that it falls behind.
     SlowLinks {
         latency: Duration,
-        lasts: Duration,
+        duration: Duration,
     },
     /// Packets between the victim and another node are delayed, or lost if `latency` is `None`.
     /// Both can still reach all other nodes.
@@ -84,7 +84,7 @@ pub(super) enum NodeFault {
         other: usize,
         direction: Direction,
         latency: Option<Duration>,
-        lasts: Duration,
+        duration: Duration,
     },
     /// The machine breaks permanently, and is replaced by one with empty disks.
     ReplaceMachine {
@@ -95,13 +95,13 @@ pub(super) enum NodeFault {
     FullDir {
         dir: usize,
         free_bytes: u64,
-        lasts: Duration,
+        duration: Duration,
     },
     /// One of several log dirs fails, and the node keeps running without it. Then the disk is
     /// repaired and the node restarted.
     BrokenDir {
         dir: usize,
-        lasts: Duration,
+        duration: Duration,
     },
     /// One of several disks is replaced by an empty one, or by one with an older copy of its
     /// contents.
@@ -125,7 +125,7 @@ pub(super) enum NodeFault {
         steps: u32,
     },
     /// The node's clock jumps by this many milliseconds, while the node runs or while it restarts.
-    WrongDate {
+    WrongClock {
         ahead: i64,
         restarts: bool,
         /// True if another node's clock gets the same error first, and is corrected when the
@@ -180,17 +180,17 @@ const KINDS: &[Kind] = &[
     }),
     kind("stalled connections", 3, Requires::Node, |rng| NodeFault::StallConnections {
         percent: rng.random_range(5..=50),
-        lasts: millis(rng, 15_000),
+        duration: millis(rng, 15_000),
     }),
     kind("slow disk", 2, Requires::Node, |rng| {
         // Half of the slow disks take longer than clients wait for a response.
         let is_slow = rng.random();
         let latency = if is_slow { millis(rng, 900) } else { Duration::from_secs(15) };
-        NodeFault::SlowDisk { latency, lasts: millis(rng, 8_000) }
+        NodeFault::SlowDisk { latency, duration: millis(rng, 8_000) }
     }),
     kind("full disk", 1, Requires::Node, |rng| NodeFault::FullDisk {
         free_bytes: rng.random_range(0..20_000),
-        lasts: millis(rng, 8_000),
+        duration: millis(rng, 8_000),
     }),
     kind("failing disk", 2, Requires::Node, |rng| NodeFault::FailingDisk {
         fault: one_of(
@@ -207,17 +207,17 @@ const KINDS: &[Kind] = &[
         NodeFault::Blackout { downtime, victim_downtime: downtime + longer }
     }),
     kind("isolated node", 2, Requires::SeveralNodes, |rng| NodeFault::Isolate {
-        lasts: millis(rng, 20_000),
+        duration: millis(rng, 20_000),
     }),
     kind("slow links", 2, Requires::SeveralNodes, |rng| NodeFault::SlowLinks {
         latency: millis(rng, 2_500),
-        lasts: millis(rng, 15_000),
+        duration: millis(rng, 15_000),
     }),
     kind("bad link", 5, Requires::SeveralNodes, |rng| NodeFault::Link {
         other: rng.random_range(0..60),
         direction: one_of(rng, &[Direction::Both, Direction::Out, Direction::In]),
         latency: rng.random::<bool>().then(|| millis(rng, 2_500)),
-        lasts: millis(rng, 20_000),
+        duration: millis(rng, 20_000),
     }),
     kind("replaced machine", 2, Requires::SeveralNodes, |rng| NodeFault::ReplaceMachine {
         downtime: millis(rng, 3_000),
@@ -226,11 +226,11 @@ const KINDS: &[Kind] = &[
     kind("full log dir", 2, Requires::SeveralDirs, |rng| NodeFault::FullDir {
         dir: rng.random_range(0..60),
         free_bytes: rng.random_range(0..20_000),
-        lasts: millis(rng, 30_000),
+        duration: millis(rng, 30_000),
     }),
     kind("failed log dir", 3, Requires::SeveralDirs, |rng| NodeFault::BrokenDir {
         dir: rng.random_range(0..60),
-        lasts: millis(rng, 7_000),
+        duration: millis(rng, 7_000),
     }),
     kind("replaced log dir", 3, Requires::SeveralDirs, |rng| NodeFault::ReplaceDir {
         dir: rng.random_range(0..60),
@@ -244,10 +244,10 @@ const KINDS: &[Kind] = &[
     kind("lost last replica", 2, Requires::SeveralNodes, |rng| NodeFault::LoseLastReplica {
         gap: millis(rng, 2_000),
     }),
-    kind("seesaw", 1, Requires::SeveralNodes, |rng| NodeFault::AlternatingLeaders {
+    kind("alternating leaders", 1, Requires::SeveralNodes, |rng| NodeFault::AlternatingLeaders {
         steps: rng.random_range(2..6),
     }),
-    kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
+    kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongClock {
         // The clock is never set back by an hour or more: the node would reject incoming records as
         // too far in the future.
         ahead: one_of(rng, &[-30, 10, 120, 200 * 60]) * 60_000,

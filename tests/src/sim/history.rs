@@ -65,7 +65,7 @@ pub enum Event {
         offset: Option<Offset>,
     },
     /// The producer gave up on a record, which may be in the log nevertheless.
-    GivenUp {
+    SendFailed {
         /// The record.
         record_id: RecordId,
         /// The error.
@@ -83,7 +83,7 @@ pub enum Event {
         record_id: Option<RecordId>,
     },
     /// A member of a group has a new assignment.
-    Owns {
+    Assigned {
         /// The member.
         member: u32,
         /// The generation of the group, or the epoch of the member.
@@ -92,7 +92,7 @@ pub enum Event {
         partitions: Vec<TopicPartition>,
     },
     /// A member sends an offset commit.
-    Commits {
+    CommitSent {
         /// The member.
         member: u32,
         /// The generation or member epoch in the request.
@@ -100,7 +100,7 @@ pub enum Event {
         /// The next offset to read in each partition.
         offsets: BTreeMap<TopicPartition, Offset>,
     },
-    /// A member received the response to its last [`Event::Commits`].
+    /// A member received the response to its last [`Event::CommitSent`].
     Committed {
         /// The member.
         member: u32,

@@ -82,20 +82,20 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
             fleet.start().await;
         }
         NodeFault::Restart => restart(fleet, victim).await,
-        NodeFault::SlowDisk { latency, lasts } => {
+        NodeFault::SlowDisk { latency, duration } => {
             disk.set_latency(Work::Sync, latency);
-            after(lasts, move || disk.set_latency(Work::Sync, Duration::ZERO));
+            after(duration, move || disk.set_latency(Work::Sync, Duration::ZERO));
         }
-        NodeFault::FullDisk { free_bytes, lasts } => {
+        NodeFault::FullDisk { free_bytes, duration } => {
             disk.set_capacity(Some(disk.bytes() + free_bytes));
-            after(lasts, move || disk.set_capacity(None));
+            after(duration, move || disk.set_capacity(None));
         }
         NodeFault::FailingDisk { fault, nth } => fail_once(world, fleet, victim, fault, nth).await,
         NodeFault::Evict => disk.evict(),
         NodeFault::Blackout { downtime, victim_downtime } => {
             cut_all_power(world, fleet, victim, downtime, victim_downtime).await;
         }
-        NodeFault::WrongDate { ahead, restarts, is_inherited } => {
+        NodeFault::WrongClock { ahead, restarts, is_inherited } => {
             if is_inherited {
                 set_date(fleet, (victim + 1) % fleet.processes.len(), ahead, false).await;
                 fleet.supervise(Instant::now() + Duration::from_secs(2)).await;
@@ -105,10 +105,12 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
         NodeFault::ReplaceMachine { downtime, is_silent } => {
             return dirs::replace_all(world, fleet, victim, downtime, is_silent).await;
         }
-        NodeFault::FullDir { dir, free_bytes, lasts } => {
-            fill(disk, world.shape.dir(dir), free_bytes, lasts)
+        NodeFault::FullDir { dir, free_bytes, duration } => {
+            fill(disk, world.shape.dir(dir), free_bytes, duration)
         }
-        NodeFault::BrokenDir { dir, lasts } => dirs::fail(world, fleet, victim, dir, lasts).await,
+        NodeFault::BrokenDir { dir, duration } => {
+            dirs::fail(world, fleet, victim, dir, duration).await
+        }
         NodeFault::ReplaceDir { dir, is_old, downtime } => {
             return dirs::replace(world, fleet, victim, dir, is_old, downtime).await;
         }
@@ -132,19 +134,19 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
 /// Carries out one network fault. Returns whether it had an effect.
 fn inject_network_fault(world: &World, fleet: &Fleet, victim: usize, fault: NodeFault) -> bool {
     let host = &fleet.processes[victim].host;
-    let (flows, packet_fault, lasts) = match fault {
+    let (flows, packet_fault, duration) = match fault {
         NodeFault::CutConnections { percent } => {
             return world.network.cut(None, f64::from(percent) / 100.0) > 0;
         }
-        NodeFault::StallConnections { percent, lasts } => {
-            world.log_event(Event::Stalled(lasts));
-            return world.network.stall(f64::from(percent) / 100.0, lasts) > 0;
+        NodeFault::StallConnections { percent, duration } => {
+            world.log_event(Event::Stalled(duration));
+            return world.network.stall(f64::from(percent) / 100.0, duration) > 0;
         }
-        NodeFault::SlowLinks { latency, lasts } => {
-            (Flow::of(host), PacketFault::Delay(latency), lasts)
+        NodeFault::SlowLinks { latency, duration } => {
+            (Flow::of(host), PacketFault::Delay(latency), duration)
         }
-        NodeFault::Isolate { lasts } => (Flow::of(host), PacketFault::Silence, lasts),
-        NodeFault::Link { other, direction, latency, lasts } => {
+        NodeFault::Isolate { duration } => (Flow::of(host), PacketFault::Blackhole, duration),
+        NodeFault::Link { other, direction, latency, duration } => {
             let others = fleet.processes.len() - 1;
             let other = &fleet.processes[(victim + 1 + other % others) % (others + 1)].host;
             let [out, back] = Flow::between(host, other);
@@ -153,13 +155,13 @@ fn inject_network_fault(world: &World, fleet: &Fleet, victim: usize, fault: Node
                 Direction::Out => vec![out],
                 Direction::In => vec![back],
             };
-            (flows, latency.map_or(PacketFault::Silence, PacketFault::Delay), lasts)
+            (flows, latency.map_or(PacketFault::Blackhole, PacketFault::Delay), duration)
         }
         _ => return false,
     };
     let network = world.network.clone();
     network.add_fault(&flows, packet_fault);
-    after(lasts, move || network.heal(&flows, packet_fault));
+    after(duration, move || network.heal(&flows, packet_fault));
     true
 }
 
@@ -283,9 +285,9 @@ async fn die_after(process: &mut Process, changes: u64, crash: Crash) {
 }
 
 /// Limits the free space of a log dir for a while.
-fn fill(disk: MemDisk, dir: PathBuf, free_bytes: u64, lasts: Duration) {
+fn fill(disk: MemDisk, dir: PathBuf, free_bytes: u64, duration: Duration) {
     disk.set_free_bytes(&dir, Some(free_bytes));
-    after(lasts, move || disk.set_free_bytes(&dir, None));
+    after(duration, move || disk.set_free_bytes(&dir, None));
 }
 
 fn after(time: Duration, heal: impl FnOnce() + Send + 'static) {

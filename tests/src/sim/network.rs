@@ -115,13 +115,13 @@ impl Flow {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PacketFault {
     /// Packets are lost without an error. Retransmissions arrive once the fault is over.
-    Silence,
-    /// Like `Silence`, but only for packets to a listener. Responses on outgoing connections still
+    Blackhole,
+    /// Like `Blackhole`, but only for packets to a listener. Responses on outgoing connections still
     /// arrive.
     Firewall,
     /// Like `Firewall`, but the packets are answered with a reset, as if the process had ended.
     Refusal,
-    /// Like `Silence`, but only for full-size packets, as with a wrong MTU. Later packets of their
+    /// Like `Blackhole`, but only for full-size packets, as with a wrong MTU. Later packets of their
     /// connections wait behind them.
     LargePackets,
     /// Packets arrive this much later.
@@ -251,7 +251,7 @@ impl Network {
     }
 
     fn is_silent(&self, route: &Route, bytes: usize) -> bool {
-        self.has_fault(route, PacketFault::Silence)
+        self.has_fault(route, PacketFault::Blackhole)
             || (route.is_inbound && self.has_fault(route, PacketFault::Firewall))
             || (bytes > SMALL_PACKET_BYTES && self.has_fault(route, PacketFault::LargePackets))
     }

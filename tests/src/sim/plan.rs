@@ -34,18 +34,18 @@ pub(super) enum Guarantee {
 pub(super) enum CommitPolicy {
     /// They commit often, but may give up a partition or die without a commit.
     #[default]
-    Careless,
+    Frequent,
     /// They commit rarely, but always before they give up a partition. In a run without faults,
     /// they must read no record twice.
-    Careful,
+    OnRevocation,
 }
 
 impl CommitPolicy {
     /// Draws whether a member commits after a poll.
     pub(super) fn commits(self, rng: &mut SmallRng) -> bool {
         match self {
-            Self::Careless => rng.random_ratio(2, 3),
-            Self::Careful => rng.random_ratio(1, 8),
+            Self::Frequent => rng.random_ratio(2, 3),
+            Self::OnRevocation => rng.random_ratio(1, 8),
         }
     }
 }
@@ -162,7 +162,7 @@ impl Plan {
             members,
             is_cooperative,
             subscribers: [0, 0, 0, 1, 2][rng.random_range(0..5)],
-            commit_policy: CommitPolicy::Careless,
+            commit_policy: CommitPolicy::Frequent,
             copiers,
             queue: None,
             transaction_version: rng.random_range(1..3),
@@ -218,11 +218,11 @@ impl Plan {
         [source, here]
     }
 
-    /// Removes the faults, and selects careful members with both group protocols.
+    /// Removes the faults, and selects members that commit on revocation, with both protocols.
     fn remove_faults(&mut self) {
         self.faults.clear();
         (self.members, self.subscribers, self.copiers, self.commit_policy) =
-            (2, 2, 0, CommitPolicy::Careful);
+            (2, 2, 0, CommitPolicy::OnRevocation);
         // On slower machines, the short sessions of the members could expire.
         self.shape.latency_max = self.shape.latency_max.min(Duration::from_millis(20));
         self.shape.work_max = self.shape.work_max.min(Duration::from_millis(15));
@@ -236,12 +236,16 @@ impl Plan {
             self.faults.push(PlannedFault { at: at + after, kind, fault, victim })
         };
         let gap = Duration::from_secs(2);
-        let lasts = Duration::from_secs(8);
+        let duration = Duration::from_secs(8);
         if rng.random() {
-            let latency = rng.random_range(Duration::ZERO..lasts);
-            add(Duration::ZERO, "late source", NodeFault::SlowLinks { latency, lasts });
+            let latency = rng.random_range(Duration::ZERO..duration);
+            add(Duration::ZERO, "late source", NodeFault::SlowLinks { latency, duration });
         } else if self.shape.roles.len() == 1 {
-            add(Duration::ZERO, "slow disk", NodeFault::SlowDisk { latency: lasts, lasts: gap });
+            add(
+                Duration::ZERO,
+                "slow disk",
+                NodeFault::SlowDisk { latency: duration, duration: gap },
+            );
             add(gap, "lossy source", NodeFault::Blackout { downtime: gap, victim_downtime: gap });
         } else {
             add(Duration::ZERO, "lossy source", NodeFault::LoseLastReplica { gap });

@@ -332,9 +332,9 @@ impl Process {
     /// this node's session expires.
     pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
         let flows = if is_silent { Flow::of(&self.host) } else { Vec::new() };
-        self.world.network.add_fault(&flows, PacketFault::Silence);
+        self.world.network.add_fault(&flows, PacketFault::Blackhole);
         sleep(time).await;
-        self.world.network.heal(&flows, PacketFault::Silence);
+        self.world.network.heal(&flows, PacketFault::Blackhole);
     }
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.

@@ -49,7 +49,7 @@ impl Outcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scale {
     /// One broker.
-    Alone,
+    SingleBroker,
     /// Three to five nodes.
     Cluster,
     /// The replicas of one partition and a controller, without the rest of their brokers

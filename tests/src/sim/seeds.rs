@@ -105,7 +105,7 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
 /// Returns the report of a failed run. If this was the only seed that ran, the report lists all
 /// events.
 fn report(outcome: &Outcome, (test, scale): (&str, Scale), is_only_seed: bool) -> String {
-    let is_short = matches!(scale, Scale::Alone | Scale::Cluster | Scale::Replicas);
+    let is_short = matches!(scale, Scale::SingleBroker | Scale::Cluster | Scale::Replicas);
     let executable = if is_short { "sim" } else { "scenarios" };
     let mut text = String::new();
     if is_only_seed {

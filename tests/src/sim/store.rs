@@ -24,8 +24,8 @@ use super::history::{Event, History};
 const LATENCY_MAX: Duration = Duration::from_millis(40);
 /// The same in a slow store.
 const SLOW_LATENCY_MAX: Duration = Duration::from_secs(3);
-/// The duration of a request to a [distant](StoreFault::Distant) store.
-const DISTANT_LATENCY: Duration = Duration::from_millis(100);
+/// The duration of a request to a [high-latency](StoreFault::HighLatency) store.
+const HIGH_LATENCY: Duration = Duration::from_millis(100);
 /// The longest time between the failure of a request and its effect.
 const LATENESS_MAX: Duration = Duration::from_secs(10);
 /// The time that a broker waits for a store that does not respond.
@@ -102,7 +102,7 @@ pub(super) enum StoreFault {
     /// Requests and responses take seconds.
     Slow,
     /// Each request takes 100 ms, and one in a hundred gets a 503.
-    Distant,
+    HighLatency,
     /// Every request is refused, as if a permission were missing.
     Refuses,
     /// Only GET requests are refused.
@@ -112,9 +112,9 @@ pub(super) enum StoreFault {
     /// Half of the requests take effect, and then fail.
     LosesResponses,
     /// Half of the requests fail, and take effect later.
-    Late,
+    AppliesLate,
     /// No request gets a response.
-    Away,
+    Unreachable,
     /// The bucket seems to have no backups and refuses all else, like a directory whose file system
     /// is not mounted.
     Unmounted,
@@ -126,8 +126,8 @@ pub(super) const STORE_FAULTS: [(&str, StoreFault); 7] = [
     ("refusing store", StoreFault::Refuses),
     ("overloaded store", StoreFault::Overloaded),
     ("lost responses", StoreFault::LosesResponses),
-    ("late requests", StoreFault::Late),
-    ("absent store", StoreFault::Away),
+    ("late requests", StoreFault::AppliesLate),
+    ("unreachable store", StoreFault::Unreachable),
     ("unmounted store", StoreFault::Unmounted),
 ];
 
@@ -180,13 +180,13 @@ impl Bucket {
 
     /// Holds up this user's requests of one kind, except the first `spared` ones.
     pub(super) fn close(&self, gate: Gate, spared: u32) {
-        self.history.log_event(Event::Note(format!("the store holds up {gate:?}")));
+        self.history.log_event(Event::Note(format!("the store blocks {gate:?}")));
         self.state.lock().closed = Some(Closed { gate, user: self.user, spared, arrived: 0 });
     }
 
     /// Lets the requests that are held up continue.
     pub(super) fn open(&self) {
-        self.history.log_event(Event::Note("the store holds up nothing".into()));
+        self.history.log_event(Event::Note("the store blocks nothing".into()));
         self.state.lock().closed = None;
     }
 
@@ -222,14 +222,15 @@ impl Bucket {
 
     /// Counts a request, and draws the fault that affects it.
     fn admit(&self, kind: &'static str) -> Option<StoreFault> {
-        use StoreFault::{Late, LosesResponses, Overloaded};
+        use StoreFault::{AppliesLate, LosesResponses, Overloaded};
         let mut state = self.state.lock();
         *state.requests.entry(kind).or_default() += 1;
         if matches!(kind, PUT | DELETE) {
             state.writers.insert(self.user);
         }
         let (fault, _) = state.fault.filter(|(_, end)| Instant::now() < *end)?;
-        let is_spared = matches!(fault, Overloaded | LosesResponses | Late) && state.rng.random();
+        let is_spared =
+            matches!(fault, Overloaded | LosesResponses | AppliesLate) && state.rng.random();
         (!is_spared).then_some(fault)
     }
 
@@ -298,8 +299,8 @@ impl Access {
         }
         let fault = bucket.admit(kind);
         let latency = if fault == Some(StoreFault::Slow) { SLOW_LATENCY_MAX } else { LATENCY_MAX };
-        if fault == Some(StoreFault::Distant) {
-            sleep(DISTANT_LATENCY).await;
+        if fault == Some(StoreFault::HighLatency) {
+            sleep(HIGH_LATENCY).await;
             let fails = bucket.state.lock().rng.random_ratio(1, 100);
             return if fails {
                 Err(error(Unavailable, "503 Slow Down"))
@@ -309,7 +310,7 @@ impl Access {
         }
         bucket.delay(latency).await;
         let result = match fault {
-            None | Some(StoreFault::Slow | StoreFault::Distant) => bucket.apply(effect),
+            None | Some(StoreFault::Slow | StoreFault::HighLatency) => bucket.apply(effect),
             Some(StoreFault::RefusesReads) if kind != GET => bucket.apply(effect),
             Some(StoreFault::Refuses | StoreFault::RefusesReads) => {
                 Err(error(Refused, "403 Forbidden"))
@@ -318,7 +319,7 @@ impl Access {
             Some(StoreFault::LosesResponses) => {
                 bucket.apply(effect).and(Err(error(Unavailable, "the connection was reset")))
             }
-            Some(StoreFault::Late) => {
+            Some(StoreFault::AppliesLate) => {
                 let bucket = bucket.clone();
                 tokio::spawn(async move {
                     bucket.delay(LATENESS_MAX).await;
@@ -326,14 +327,14 @@ impl Access {
                 });
                 Err(error(Unavailable, "504 Gateway Timeout"))
             }
-            Some(StoreFault::Away) => {
+            Some(StoreFault::Unreachable) => {
                 bucket.delay(TIMEOUT).await;
                 Err(error(Unavailable, "the store does not respond"))
             }
             Some(StoreFault::Unmounted) if kind != PUT && key.starts_with(BACKUPS_PREFIX) => {
                 effect(&mut Objects::new())
             }
-            Some(StoreFault::Unmounted) => Err(error(Refused, "the folder has no backup")),
+            Some(StoreFault::Unmounted) => Err(error(Refused, "the directory has no backup")),
         };
         bucket.delay(latency).await;
         result
@@ -356,9 +357,9 @@ impl Store for Access {
             });
         }
         if *state.sent.entry(owned.clone()).or_insert_with(|| content.clone()) != content {
-            self.bucket
-                .history
-                .log_event(Event::Violation(format!("{key} stands for two contents")));
+            self.bucket.history.log_event(Event::Violation(format!(
+                "{key} was written with two different contents"
+            )));
         }
         drop(state);
         Box::pin(self.request((PUT, key), move |objects| {

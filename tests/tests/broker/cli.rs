@@ -34,17 +34,17 @@ macro_rules! transcripts {
 }
 
 transcripts!(
-    brokers_that_are_not_there_are_named,
+    unreachable_brokers_are_named,
     capacity_is_planned,
-    clusters_are_looked_at,
+    clusters_are_described,
     groups_are_shown_moved_and_deleted,
-    notes_and_colours_are_as_one_asks,
-    offsets_are_asked_for_and_topics_trimmed,
+    options_control_notes_and_colours,
+    offsets_are_listed_and_topics_trimmed,
     profiles_name_clusters,
     records_are_written_and_read_back,
     settings_come_from_either_client,
-    topics_are_made_changed_and_deleted,
-    what_is_mistyped_is_named,
+    topics_are_created_altered_and_deleted,
+    typing_errors_are_reported,
     bench_explains_its_errors,
 );
 
@@ -178,7 +178,7 @@ fn an_expired_transaction_is_reported_with_its_timeout() {
 
 /// Previously, the command reported a failure, and running it again duplicated the records.
 #[test]
-fn a_commit_without_a_response_is_reported_as_undecided() {
+fn a_commit_without_a_response_is_reported_with_an_unknown_outcome() {
     let broker = Sapwood::start().expect("a broker");
     let produce = |id: &str| {
         let (produce, input) =

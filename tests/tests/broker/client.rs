@@ -341,7 +341,7 @@ fn lose_last_batch(broker: &Sapwood, topic_partition: &TopicPartition) {
     let bytes = std::fs::read(&segment).expect("read the segment");
     let last = stored_batches(&bytes).pop().expect("a batch");
     let file = std::fs::File::options().write(true).open(segment).expect("open the segment");
-    file.set_len(last.start as u64).expect("cut the segment");
+    file.set_len(last.start as u64).expect("truncate the segment");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -14,7 +14,7 @@ const CASES: [&str; 15] = [
     "removal of a follower during a job",
     "restart during a job",
     "dead letter",
-    "bulky dead letter",
+    "oversized dead letter",
     "dead letter that waited for a name",
     "last delivery",
     "backoff after a release",

@@ -30,7 +30,7 @@ fn all_or_few(all: Range<u64>, few: Range<u64>) -> Range<u64> {
 
 #[test]
 fn one_broker_keeps_its_guarantees_under_faults() {
-    let fault_counts = check_seeds("guarantees", &all_or_few(SEEDS, 0..3), Scale::Alone);
+    let fault_counts = check_seeds("guarantees", &all_or_few(SEEDS, 0..3), Scale::SingleBroker);
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
@@ -44,8 +44,10 @@ fn clusters_work_correctly_under_faults() {
 #[test]
 #[ignore = "soak tier"]
 fn the_first_seeds_inject_every_kind_of_fault() {
-    let alone = check_seeds("guarantees", &(0..200), Scale::Alone);
-    assert!(alone.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20)));
+    let single_broker = check_seeds("guarantees", &(0..200), Scale::SingleBroker);
+    assert!(
+        single_broker.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20))
+    );
     let cluster = check_seeds("clusters", &(0..400), Scale::Cluster);
     assert!(cluster.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5)));
 }
@@ -66,7 +68,7 @@ const ALL_SEEDS: u64 = 10_000;
 #[test]
 #[ignore = "soak tier"]
 fn ten_thousand_seeds_pass() {
-    check_seeds("guarantees", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
+    check_seeds("guarantees", &(SEEDS.end..ALL_SEEDS), Scale::SingleBroker);
     check_seeds("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
     check_seeds("replicas", &(REPLICA_SEEDS.end..20 * ALL_SEEDS), Scale::Replicas);
 }
@@ -83,7 +85,7 @@ fn more_seeds_give_the_same_run_each_time() {
 }
 
 fn assert_all_repeatable(seeds: Range<u64>) {
-    let scales = [Scale::Alone, Scale::Cluster, Scale::Replicas];
+    let scales = [Scale::SingleBroker, Scale::Cluster, Scale::Replicas];
     for (seed, scale) in seeds.zip(scales.into_iter().cycle()) {
         assert_repeatable(seed, scale);
     }

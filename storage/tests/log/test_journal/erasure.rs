@@ -35,7 +35,7 @@ fn write(machine: &mut Machine, process: &mut Process, at: usize, bytes: u64) {
 }
 
 #[test]
-fn no_record_stays_for_a_minute_whatever_follows_it() {
+fn every_record_is_erased_from_the_journal_within_a_minute() {
     for (burst, period) in [1, 3, 8].into_iter().flat_map(|it| [1, 7, 50, 999].map(|to| (it, to))) {
         let mut machine = Machine::new(1);
         let case = format!("{burst} records, period {period}");

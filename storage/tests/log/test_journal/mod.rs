@@ -286,7 +286,7 @@ fn a_failed_sync_keeps_the_entries_of_its_log() {
 }
 
 #[test]
-fn a_round_takes_one_write_and_one_sync_and_no_space() {
+fn a_journal_write_needs_one_write_call_and_one_sync_and_allocates_no_space() {
     let mut machine = Machine::new(1);
     let mut process = machine.restart("new");
     while machine.append_to_all(&mut process).expect("no fault") > 0 {}
@@ -344,7 +344,7 @@ fn damage_makes_the_logs_suspect_and_spares_the_later_entries() {
 }
 
 #[test]
-fn a_file_that_is_removed_while_the_journal_runs_returns() {
+fn a_file_that_is_removed_while_the_journal_runs_is_recreated() {
     for name in ["000", "001", "002", "003"] {
         let mut machine = Machine::new(1);
         let mut process = machine.restart("new");

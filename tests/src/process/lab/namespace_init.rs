@@ -45,7 +45,7 @@ impl NamespaceInit {
         let dir = tempfile::Builder::new().prefix("sapwood-lab-").tempdir();
         let dir = dir.context("a directory for the laboratory")?.keep();
         let mut process = Command::new("unshare")
-            .args(["--net", "--mount", "--pid", "--fork", "sh", "-c", SCRIPT, "keeper"])
+            .args(["--net", "--mount", "--pid", "--fork", "sh", "-c", SCRIPT, "namespace-init"])
             .arg(&dir)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

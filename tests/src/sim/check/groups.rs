@@ -54,9 +54,9 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     let mut commits: Vec<Commit<'a>> = Vec::new();
     for (position, timed) in evidence.events.iter().enumerate() {
         match &timed.event {
-            Event::Commits { member, .. } | Event::Committed { member, .. }
+            Event::CommitSent { member, .. } | Event::Committed { member, .. }
                 if !group.members.contains(member) => {}
-            Event::Commits { member, generation, offsets } => commits.push(Commit {
+            Event::CommitSent { member, generation, offsets } => commits.push(Commit {
                 position,
                 requested_at: timed.at,
                 applied_by: timed.at + IN_FLIGHT_MAX,
@@ -102,7 +102,9 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
                     at = timed.at;
                 }
             }
-            Event::Owns { member, generation, partitions } if group.members.contains(member) => {
+            Event::Assigned { member, generation, partitions }
+                if group.members.contains(member) =>
+            {
                 let Some((before, owned)) = generations.insert(member, (generation, partitions))
                 else {
                     continue;
@@ -126,7 +128,7 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut violations = Vec::new();
     let since = recreated(evidence, group);
     for timed in evidence.events.iter().filter(|timed| timed.at >= since) {
-        let Event::Owns { member, generation, partitions } = &timed.event else { continue };
+        let Event::Assigned { member, generation, partitions } = &timed.event else { continue };
         if !group.members.contains(member) {
             continue;
         }
@@ -148,7 +150,7 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) -> Vec<Violation> {
     let since = recreated(evidence, group);
     let generations = evidence.events.iter().filter_map(|timed| match &timed.event {
-        Event::Owns { member, generation, .. }
+        Event::Assigned { member, generation, .. }
             if group.members.contains(member) && timed.at >= since =>
         {
             Some((timed.at, *generation))
@@ -187,7 +189,7 @@ fn commits_for_others(
         for partition in commit.offsets.keys() {
             let before = evidence.events.iter().take(commit.position);
             let claims = before.filter_map(|timed| match &timed.event {
-                Event::Owns { member, generation, partitions }
+                Event::Assigned { member, generation, partitions }
                     if group.members.contains(member) && partitions.contains(partition) =>
                 {
                     Some(((timed.at >= since, *generation), *member))
@@ -217,7 +219,7 @@ fn interleaved_commits(evidence: &Evidence<'_>, commits: &[Commit<'_>]) -> Vec<V
     let accepted = || commits.iter().filter(|commit| commit.is_accepted);
     let interleaved = accepted().filter_map(|commit| {
         let assigned = evidence.events.iter().take(commit.position).rposition(
-            |timed| matches!(timed.event, Event::Owns { member, .. } if member == commit.member),
+            |timed| matches!(timed.event, Event::Assigned { member, .. } if member == commit.member),
         )?;
         let mut between = accepted().filter(|other| {
             other.member != commit.member

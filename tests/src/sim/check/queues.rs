@@ -150,7 +150,7 @@ impl Model {
                 ));
             }
             earlier.filter(|at| entry.delivered_at < *at).map(|_| {
-                format!("{position} of {topic_partition} has overtaken a record with its key")
+                format!("{position} of {topic_partition} was delivered before an earlier record with its key")
             })
         })
     }

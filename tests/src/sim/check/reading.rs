@@ -1,5 +1,5 @@
-//! Reading: no reader skips a record, and each eventually reads everything in the log. A careful
-//! group reads each record only once.
+//! Reading: no reader skips a record, and each eventually reads everything in the log. A group that
+//! commits on revocation reads each record only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,8 +64,8 @@ fn check_reader(evidence: &Evidence<'_>, reader_id: u32) -> Vec<Violation> {
     violations
 }
 
-/// Checks that every record was read by a member of the group, and only once if the members are
-/// careful.
+/// Checks that every record was read by a member of the group, and only once if the members
+/// commit on revocation.
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut seen = BTreeSet::new();
     let mut violations = Vec::new();
@@ -73,13 +73,15 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
         if let Event::Read { reader, partition, offset, record_id } = &timed.event
             && group.members.contains(reader)
             && !seen.insert((partition, *offset, *record_id))
-            && group.commit_policy == CommitPolicy::Careful
+            && group.commit_policy == CommitPolicy::OnRevocation
         {
             let name = group.name;
             let at = timed.at.as_secs_f64();
             let found = format!("at {at:.3} s group {name} read {partition}@{offset} again");
-            violations
-                .push(Violation { guarantee: "a careful group reads no record twice", found });
+            violations.push(Violation {
+                guarantee: "a group that commits on revocation reads no record twice",
+                found,
+            });
         }
     }
     for (partition, content) in

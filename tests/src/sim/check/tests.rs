@@ -74,12 +74,12 @@ impl Case {
     }
 
     fn owns(self, member: u32, generation: i32) -> Self {
-        self.then(Event::Owns { member, generation, partitions: vec![partition("events")] })
+        self.then(Event::Assigned { member, generation, partitions: vec![partition("events")] })
     }
 
     fn commits(self, member: u32, generation: i32, offset: i64) -> Self {
         let offsets = [(partition("events"), Offset(offset))].into();
-        self.then(Event::Commits { member, generation, offsets })
+        self.then(Event::CommitSent { member, generation, offsets })
     }
 
     fn committed(self, member: u32, refused: bool) -> Self {
@@ -158,7 +158,7 @@ fn only_the_loss_of_guaranteed_records_is_reported() {
     let misplaced = good().acknowledged(ONCE, 1, 0).all_read();
     assert_eq!(misplaced.violated(), ["no acknowledged record is lost"]);
     let given_up =
-        good().then(Event::GivenUp { record_id: record_id(ONCE, 2), why: "late".into() });
+        good().then(Event::SendFailed { record_id: record_id(ONCE, 2), why: "late".into() });
     assert_eq!(given_up.all_read().violated(), [""; 0]);
     let before_power_cut =
         good().acknowledged(UNTIL_POWER_CUT, 0, 3).then(Event::UnsyncedLost("sapwood"));
@@ -275,12 +275,15 @@ fn a_group_that_changes_clusters_may_repeat_generations_but_not_share_a_partitio
 }
 
 #[test]
-fn only_a_careless_group_may_read_a_record_twice() {
+fn a_group_that_commits_on_revocation_must_not_read_a_record_twice() {
     let once = |commit_policy| Case { commit_policy, ..good() }.all_read();
     let twice = |commit_policy| once(commit_policy).read(MEMBERS[1], 2, ONCE, 1).violated();
-    assert_eq!(once(CommitPolicy::Careful).violated(), [""; 0]);
-    assert_eq!(twice(CommitPolicy::Careful), ["a careful group reads no record twice"]);
-    assert_eq!(twice(CommitPolicy::Careless), [""; 0]);
+    assert_eq!(once(CommitPolicy::OnRevocation).violated(), [""; 0]);
+    assert_eq!(
+        twice(CommitPolicy::OnRevocation),
+        ["a group that commits on revocation reads no record twice"]
+    );
+    assert_eq!(twice(CommitPolicy::Frequent), [""; 0]);
 }
 
 #[test]
@@ -302,7 +305,7 @@ fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
 #[test]
 fn a_recreated_group_may_repeat_a_generation() {
     let [one, other] = MEMBERS;
-    let idle = |member| Event::Owns { member, generation: 2, partitions: Vec::new() };
+    let idle = |member| Event::Assigned { member, generation: 2, partitions: Vec::new() };
     let first = good().all_read().owns(one, 2).then(idle(other));
     assert_eq!(first.clone().owns(other, 2).violated(), [""; 0]);
     // A group with a committed offset is not deleted.

@@ -46,7 +46,8 @@ impl Member {
         let assignor = if is_cooperative { Assignor::CooperativeSticky } else { Assignor::Range };
         let options = ConsumerOptions {
             reset: Some(OffsetAt::Start),
-            auto_commit: (commit_policy == CommitPolicy::Careful).then_some(ONLY_ON_REVOCATION),
+            auto_commit: (commit_policy == CommitPolicy::OnRevocation)
+                .then_some(ONLY_ON_REVOCATION),
             assignors: vec![assignor],
             session_timeout: Duration::from_secs(6),
             heartbeat_interval: Duration::from_secs(2),
@@ -89,7 +90,7 @@ impl Member {
                 let work = Duration::from_millis(member.rng.random_range(0..500));
                 tokio::time::sleep(work).await;
             }
-            if commit_policy == CommitPolicy::Careful || member.rng.random() {
+            if commit_policy == CommitPolicy::OnRevocation || member.rng.random() {
                 member.leave().await;
             }
         }
@@ -97,7 +98,7 @@ impl Member {
 
     async fn leave(mut self) {
         // A rebalance in progress may reject the commit.
-        while self.commit_policy == CommitPolicy::Careful && self.has_uncommitted {
+        while self.commit_policy == CommitPolicy::OnRevocation && self.has_uncommitted {
             self.step().await;
         }
         let _ = self.consumer.close().await;
@@ -133,7 +134,7 @@ impl Member {
         let now = self.consumer.group_metadata().ok().map(|identity| (identity, partitions.len()));
         if self.known != now {
             self.known = now;
-            self.world.log_event(Event::Owns { member: self.id, generation, partitions });
+            self.world.log_event(Event::Assigned { member: self.id, generation, partitions });
         }
     }
 
@@ -144,7 +145,7 @@ impl Member {
             Some((Clone::clone(topic_partition), self.consumer.position(topic_partition)?))
         };
         let offsets = partitions.iter().filter_map(at).collect();
-        self.world.log_event(Event::Commits { member: self.id, generation, offsets });
+        self.world.log_event(Event::CommitSent { member: self.id, generation, offsets });
         let refused = self.consumer.commit().await.err().map(|error| error.to_string());
         self.has_uncommitted = refused.is_some();
         self.world.log_event(Event::Committed { member: self.id, refused });

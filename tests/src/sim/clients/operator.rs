@@ -31,7 +31,7 @@ pub(in crate::sim) enum Action {
     /// Reassigns partitions.
     Reassign,
     /// Removes the replicas of one broker, and adds them again as soon as they are gone.
-    Bounce,
+    ReassignAndRevert,
     /// Cancels reassignments.
     Cancel,
     /// Elects the preferred leaders.
@@ -51,7 +51,7 @@ pub(in crate::sim) enum Action {
 /// The actions that a plan draws from. The plan adds the other actions separately.
 pub(in crate::sim) const ACTIONS: &[Action] = &[
     Action::Reassign,
-    Action::Bounce,
+    Action::ReassignAndRevert,
     Action::Cancel,
     Action::ElectPreferred,
     Action::Unregister,
@@ -141,7 +141,7 @@ impl Operator {
                     self.reassign().await;
                 }
             }
-            Action::Bounce => self.bounce().await,
+            Action::ReassignAndRevert => self.reassign_and_revert().await,
             Action::Cancel => {
                 let targets = self
                     .some_partitions()
@@ -187,7 +187,7 @@ impl Operator {
         self.change(targets).await;
     }
 
-    async fn bounce(&mut self) {
+    async fn reassign_and_revert(&mut self) {
         let partitions = self.some_partitions();
         self.brokers.shuffle(&mut self.rng);
         let to = |ids: &[NodeId]| {

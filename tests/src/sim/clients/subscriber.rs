@@ -66,7 +66,7 @@ pub(in crate::sim) async fn subscribe(
             subscriber.step().await;
             sleep(Duration::from_millis(subscriber.rng.random_range(100..600))).await;
         }
-        if commit_policy == CommitPolicy::Careful || subscriber.rng.random() {
+        if commit_policy == CommitPolicy::OnRevocation || subscriber.rng.random() {
             subscriber.leave().await;
         }
     }
@@ -149,7 +149,9 @@ impl Subscriber {
             .with_subscribed_topic_names(Some(vec![StrBytes::from_static_str(EVENTS).into()]))
             .with_topic_partitions(Some(owned));
         let response = coordinator(&self.cluster).await?.call(&request).await?;
-        Error::check(response.error_code, response.error_message.as_deref(), || "beat".to_owned())?;
+        Error::check(response.error_code, response.error_message.as_deref(), || {
+            "heartbeat".to_owned()
+        })?;
         self.epoch = response.member_epoch;
         let Some(assignment) = response.assignment else { return Ok(()) };
         let partitions = assignment.topic_partitions.iter().flat_map(|topic| &topic.partitions);
@@ -169,7 +171,7 @@ impl Subscriber {
         self.positions.retain(|topic_partition, _| partitions.contains(topic_partition));
         self.owned.clone_from(&partitions);
         let generation = self.epoch;
-        self.world.log_event(Event::Owns { member: self.id, generation, partitions });
+        self.world.log_event(Event::Assigned { member: self.id, generation, partitions });
     }
 
     async fn commit(&mut self) {
@@ -195,14 +197,18 @@ impl Subscriber {
             .with_generation_id_or_member_epoch(self.epoch)
             .with_member_id(self.member.clone())
             .with_topics(vec![topic]);
-        self.world.log_event(Event::Commits { member: self.id, generation: self.epoch, offsets });
+        self.world.log_event(Event::CommitSent {
+            member: self.id,
+            generation: self.epoch,
+            offsets,
+        });
         let refused =
             send_commit(&self.cluster, &request).await.err().map(|error| error.to_string());
         self.world.log_event(Event::Committed { member: self.id, refused });
     }
 
     async fn leave(&mut self) {
-        if self.commit_policy == CommitPolicy::Careful {
+        if self.commit_policy == CommitPolicy::OnRevocation {
             self.commit().await;
         }
         let request = ConsumerGroupHeartbeatRequest::default()

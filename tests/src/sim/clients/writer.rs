@@ -59,11 +59,13 @@ pub(in crate::sim) async fn write_while(
                                 }
                                 Event::Acknowledged { record_id, partition, offset }
                             }
-                            Err(error) => Event::GivenUp { record_id, why: error.to_string() },
+                            Err(error) => Event::SendFailed { record_id, why: error.to_string() },
                         });
                     });
                 }
-                Err(error) => world.log_event(Event::GivenUp { record_id, why: error.to_string() }),
+                Err(error) => {
+                    world.log_event(Event::SendFailed { record_id, why: error.to_string() })
+                }
             }
         }
         sleep(Duration::from_millis(rng.random_range(1..900))).await;

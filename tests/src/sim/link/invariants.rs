@@ -98,7 +98,7 @@ fn awaits_retries(world: &World) -> bool {
     for timed in world.history.events() {
         match timed.event {
             Event::Sent(record_id) => in_flight.extend([record_id]),
-            Event::Acknowledged { record_id, .. } | Event::GivenUp { record_id, .. } => {
+            Event::Acknowledged { record_id, .. } | Event::SendFailed { record_id, .. } => {
                 in_flight.remove(&record_id);
             }
             Event::UnsyncedLost(name) if name == world.name => at_loss.clone_from(&in_flight),
@@ -112,7 +112,7 @@ fn awaits_retries(world: &World) -> bool {
 /// timeout, so none may fail.
 pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     let failed = evidence.events.iter().filter_map(|timed| match &timed.event {
-        Event::GivenUp { record_id, why }
+        Event::SendFailed { record_id, why }
             if evidence.guarantees.contains_key(&record_id.writer) =>
         {
             Some(Violation {

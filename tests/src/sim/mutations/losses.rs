@@ -4,7 +4,7 @@ use super::{By, Mutation};
 
 pub(super) const MUTATIONS: &[Mutation] = &[
     Mutation {
-        description: "the time of a file limits the age of its records (was a real bug)",
+        description: "the modification time of a file limits the age of its records (was a real bug)",
         by: By::Losses,
         file: "storage/src/log/ages.rs",
         place: "«largest.filter(|largest| largest.get() >= 0).map_or_else(|| segment.write_time(), Ok)»",
@@ -18,7 +18,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "false",
     },
     Mutation {
-        description: "the disk of one follower costs all replicas their records (was a real bug)",
+        description: "disk pressure on one follower deletes records on all replicas (was a real bug)",
         by: By::Losses,
         file: "broker/engine/src/partition/deletion.rs",
         place: "under_pressure.len() > «leader.spare_replicas(min_in_sync)»",
@@ -74,7 +74,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "false",
     },
     Mutation {
-        description: "the trash does not yield to inodes (was a real bug)",
+        description: "the trash is not purged when inodes run out (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/logs/space/pressure.rs",
         place: "if «inodes.is_under_pressure()» {",
@@ -116,7 +116,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "false",
     },
     Mutation {
-        description: "an undeleted partition takes writes before its old transactions have ended (was a real bug)",
+        description: "an undeleted partition accepts writes before its old transactions have ended (was a real bug)",
         by: By::Losses,
         file: "broker/server/src/lifecycle/reconciler.rs",
         place: "«self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut locked)»;",
@@ -144,7 +144,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "true",
     },
     Mutation {
-        description: "a restart trusts the date that a wrong clock has given to a deletion",
+        description: "a restart trusts the timestamp that a wrong clock has given to a deletion",
         by: By::Losses,
         file: "broker/server/src/logs/space/trash.rs",
         place: "if «!misdated.is_empty()» {",

@@ -32,7 +32,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "false",
     },
     Mutation {
-        description: "a record overtakes an earlier one with its key",
+        description: "a record is delivered before an earlier one with its key",
         by: By::Broker,
         file: "broker/engine/src/share/window/waiting.rs",
         place: "«self.first_of(key) == Some(offset)»",
@@ -57,7 +57,7 @@ pub(super) const MUTATIONS_OF_RULES: &[Mutation] = &[
         wrong: "members.div_ceil(partitions)",
     },
     Mutation {
-        description: "a load reads the finished records again (was a real bug)",
+        description: "loading a share partition reads the finished records again (was a real bug)",
         by: By::Queues,
         file: "broker/engine/src/share/window/mod.rs",
         place: "waiting.known = «next.map_or(self.end, |(range, _)| range.start)»;",

@@ -53,14 +53,14 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "offsets.local_start",
     },
     Mutation {
-        description: "a broker trusts a folder that is not mounted",
+        description: "a broker trusts a directory that is not mounted",
         by: By::TieredFeatures,
         file: "broker/server/src/backups/confirmation.rs",
         place: "let is_confirmed = «backup.is_some()» &&",
         wrong: "true",
     },
     Mutation {
-        description: "each broker takes the steps of a backup independently",
+        description: "each broker runs the steps of a backup independently",
         by: By::Backups,
         file: "broker/server/src/backups/attempt.rs",
         place: "«self.run(step, Uuid::nil()).await;»",
@@ -161,7 +161,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
 /// The faults of docs/internals/damaged-objects.md.
 pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
     Mutation {
-        description: "records leave the disk before their remote segment is read back (was a real bug)",
+        description: "records are offloaded before their remote segment is read back (was a real bug)",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/offloads.rs",
         place: "Ok(leader) => «hosted.upload.confirmed_end(leader.epoch())»,",
@@ -182,7 +182,7 @@ pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
         wrong: "Vec::new()",
     },
     Mutation {
-        description: "a damaged copy of a compacted log stays",
+        description: "a damaged copy of a compacted log is not replaced",
         by: By::DamagedObjects,
         file: "broker/server/src/logs/remote/upload/repairs.rs",
         place: "«partition.replace_remote_segments()»;",
@@ -203,7 +203,7 @@ pub(super) const MUTATIONS_OF_DAMAGE: &[Mutation] = &[
         wrong: "BTreeSet::new()",
     },
     Mutation {
-        description: "damage never ends",
+        description: "a repaired remote segment stays marked as damaged",
         by: By::DamagedObjects,
         file: "broker/server/src/backups/garbage_collection.rs",
         place: "«known.remote_segments().without(&self.missing_remote_segments)»",

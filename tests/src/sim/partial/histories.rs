@@ -133,7 +133,7 @@ async fn start_inside_batch(harness: &mut Harness, topic: NewTopic) -> Result<()
     let topic_partition = harness.create(topic, BOTH).await?;
     harness.write(&topic_partition, (2, 100), TIMEOUT).await?;
     let flow = Flow::to_port(&harness.world.host(FIRST), &harness.world.host(SECOND), PORT);
-    harness.world.network.add_fault(&[flow], PacketFault::Silence);
+    harness.world.network.add_fault(&[flow], PacketFault::Blackhole);
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
     let producer = harness.producer(options)?;
     let record = Record::new(topic_partition.topic.clone(), "tail");

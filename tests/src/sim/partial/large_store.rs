@@ -63,7 +63,7 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     harness.crash_all(Crash::PowerCut);
     let backup = extend_backup(harness)?;
     harness.world.bucket.set_paging(Paging { objects: 1_000, seeks: true });
-    harness.world.bucket.fail(StoreFault::Distant, Duration::from_secs(86_400));
+    harness.world.bucket.fail(StoreFault::HighLatency, Duration::from_secs(86_400));
 
     let mut second =
         new_machines(&harness.world, 1, &Vec::from_iter(SETTINGS.iter().map(ToString::to_string)));

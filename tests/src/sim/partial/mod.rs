@@ -107,13 +107,15 @@ impl PartialFailure {
     fn guarantee(self) -> &'static str {
         match self {
             Self::GrayFailure => "healthy replicas serve while a fault lasts",
-            Self::Damage | Self::History => "one replica never costs the others a record",
+            Self::Damage | Self::History => {
+                "a fault of one replica never makes the others lose a record"
+            }
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
-            Self::Queues => "a queue hands out work as its guide says",
-            Self::Handovers => "a planned change of leader loses and doubles nothing",
+            Self::Queues => "a queue delivers jobs as documented",
+            Self::Handovers => "a planned change of leader loses and duplicates nothing",
             Self::NetworkPartitions => {
-                "a network partition keeps no client from a working leader, and costs few records"
+                "a network partition keeps no client from a working leader, and loses few records"
             }
             Self::DamagedObjects => {
                 "a backup that is shown as good restores, and no record is lost while it has an intact copy"

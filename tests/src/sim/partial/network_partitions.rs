@@ -41,7 +41,7 @@ const INTERVAL: Duration = Duration::from_millis(300);
 
 /// The links that a network partition affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Extent {
+enum Scope {
     /// Those between one broker and all other nodes.
     OneBroker,
     /// Those between two of five brokers and the other three.
@@ -55,34 +55,38 @@ enum Extent {
 /// The packets that a network partition affects.
 #[derive(Clone, Copy, Debug)]
 struct NetworkPartition {
-    extent: Extent,
+    scope: Scope,
     packet_fault: PacketFault,
     /// True if it affects the packets from the minority; the same for those to it.
     directions: [bool; 2],
     ports: &'static [u16],
 }
 
-const EXTENTS: [Extent; 3] = [Extent::OneBroker, Extent::TwoBrokers, Extent::OneLink];
-const PACKET_FAULTS: [PacketFault; 4] =
-    [PacketFault::Silence, PacketFault::Refusal, PacketFault::LargePackets, PacketFault::Firewall];
+const SCOPES: [Scope; 3] = [Scope::OneBroker, Scope::TwoBrokers, Scope::OneLink];
+const PACKET_FAULTS: [PacketFault; 4] = [
+    PacketFault::Blackhole,
+    PacketFault::Refusal,
+    PacketFault::LargePackets,
+    PacketFault::Firewall,
+];
 const DIRECTIONS: [[bool; 2]; 4] = [[true, true], [true, true], [true, false], [false, true]];
 const PORTS: [&[u16]; 4] =
     [&[PORT, CONTROLLER_PORT], &[PORT, CONTROLLER_PORT], &[PORT], &[CONTROLLER_PORT]];
 
-/// Each extent with each packet fault, and then the outage of the controllers.
-pub(super) const CASES: usize = EXTENTS.len() * PACKET_FAULTS.len() + 1;
+/// Each scope with each packet fault, and then the outage of the controllers.
+pub(super) const CASES: usize = SCOPES.len() * PACKET_FAULTS.len() + 1;
 
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let network_partition = NetworkPartition {
-        extent: EXTENTS.get(case / PACKET_FAULTS.len()).copied().unwrap_or(Extent::Controllers),
+        scope: SCOPES.get(case / PACKET_FAULTS.len()).copied().unwrap_or(Scope::Controllers),
         packet_fault: PACKET_FAULTS[case % PACKET_FAULTS.len()],
         directions: *DIRECTIONS.choose(&mut harness.rng).expect("not empty"),
         ports: PORTS.choose(&mut harness.rng).expect("not empty"),
     };
-    let roles: &[Role] = match network_partition.extent {
-        Extent::OneBroker | Extent::OneLink => &[Both; 3],
-        Extent::TwoBrokers => &[Both; 5],
-        Extent::Controllers => &[Controller, Broker, Broker, Broker],
+    let roles: &[Role] = match network_partition.scope {
+        Scope::OneBroker | Scope::OneLink => &[Both; 3],
+        Scope::TwoBrokers => &[Both; 5],
+        Scope::Controllers => &[Controller, Broker, Broker, Broker],
     };
     harness.start(network_partition, (roles, 1), &[]).await?;
     let mut brokers = harness.world.shape.brokers();
@@ -114,11 +118,11 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         ensure!(coordinators.len() <= 1, "brokers {coordinators:?} all answer for group {group}");
     }
     // A minority of two may have two of the three replicas of a group's offsets.
-    if network_partition.extent != Extent::TwoBrokers {
+    if network_partition.scope != Scope::TwoBrokers {
         harness.commit(&plain, PAUSE_MAX).await?;
     }
 
-    harness.log_event("the cut ends");
+    harness.log_event("the network partition ends");
     harness.world.network.heal_all();
     harness.start_stopped().await?;
     sleep(SESSION / 2).await;
@@ -131,7 +135,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let plain = plain_shipper.finish(harness).await?;
     let protected = protected_shipper.finish(harness).await?;
     protected.check_kept(None)?;
-    if network_partition.extent == Extent::Controllers {
+    if network_partition.scope == Scope::Controllers {
         plain.check_exact()?;
         return plain.check_pauses(Duration::from_secs(1));
     }
@@ -141,12 +145,12 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
 }
 
 fn inject(harness: &mut Harness, network_partition: NetworkPartition, brokers: &[NodeId]) {
-    harness.log_event("the cut begins");
-    let (minority, others) = match network_partition.extent {
-        Extent::OneBroker => brokers.split_at(1),
-        Extent::TwoBrokers => brokers.split_at(2),
-        Extent::OneLink => brokers[..2].split_at(1),
-        Extent::Controllers => return harness.node(NodeId(1)).die(Crash::Killed),
+    harness.log_event("the network partition begins");
+    let (minority, others) = match network_partition.scope {
+        Scope::OneBroker => brokers.split_at(1),
+        Scope::TwoBrokers => brokers.split_at(2),
+        Scope::OneLink => brokers[..2].split_at(1),
+        Scope::Controllers => return harness.node(NodeId(1)).die(Crash::Killed),
     };
     let world = &harness.world;
     let mut flows = Vec::new();

@@ -166,7 +166,7 @@ impl<'a> Scenario<'a> {
         let deleted = self.fill_trash().await?;
         self.write(RECORDS, RECORD_BYTES).await?;
         self.apply_disk_pressure_until(&[1, 2, 3], || self.is_purged(deleted)).await?;
-        ensure!(!self.has_offloaded(), "records leave the disk without an upload");
+        ensure!(!self.has_offloaded(), "local records are removed without an upload");
         Ok(())
     }
 
@@ -191,7 +191,7 @@ impl<'a> Scenario<'a> {
         self.offload_all().await?;
         let is_repaired =
             self.harness.world.bucket.objects("remote-segments/").contains(&(key, content));
-        ensure!(is_repaired, "the last copy of a remote segment's records leaves the disk");
+        ensure!(is_repaired, "the last copy of a remote segment's records is removed");
         Ok(())
     }
 
@@ -239,7 +239,7 @@ impl<'a> Scenario<'a> {
         sleep(TIMEOUT + PROMPTLY).await;
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
-        ensure!(!self.has_offloaded(), "records leave the disk although the bucket looks empty");
+        ensure!(!self.has_offloaded(), "local records are removed although the bucket looks empty");
         self.harness.world.bucket.heal();
         self.offload_all().await
     }
@@ -251,7 +251,7 @@ impl<'a> Scenario<'a> {
         sleep(HOUR / 5).await;
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
-        ensure!(!self.has_offloaded(), "records leave the disk although reads are refused");
+        ensure!(!self.has_offloaded(), "local records are removed although reads are refused");
         self.harness.crash_all(Crash::Killed);
         self.harness.start_stopped().await?;
         sleep(TIMEOUT).await;
@@ -338,7 +338,7 @@ impl<'a> Scenario<'a> {
     /// Writes records, and waits until the store has two segments of them.
     async fn upload(&mut self) -> Result<()> {
         self.write(RECORDS, RECORD_BYTES).await?;
-        self.until("the uploads count", || self.remote().end() >= SEALED).await
+        self.until("the uploads are committed", || self.remote().end() >= SEALED).await
     }
 
     async fn offload_all(&self) -> Result<()> {

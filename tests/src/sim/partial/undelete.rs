@@ -34,7 +34,7 @@ pub(super) enum Case {
     /// The power of all nodes fails at some step of the deletion, and at some step of the return.
     PowerCuts,
     /// The same for a single broker.
-    PowerCutsAlone,
+    PowerCutsOnOneNode,
     GracePeriodEnds,
     FullDisks,
 }
@@ -49,7 +49,7 @@ pub(super) const CASES: [Case; 10] = {
         RestoredLeader,
         NoCopy,
         PowerCuts,
-        PowerCutsAlone,
+        PowerCutsOnOneNode,
         GracePeriodEnds,
         FullDisks,
     ]
@@ -67,7 +67,7 @@ struct Original {
 }
 
 pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
-    let roles: &[_] = if case == Case::PowerCutsAlone { &[Both] } else { &[Both; 3] };
+    let roles: &[_] = if case == Case::PowerCutsOnOneNode { &[Both] } else { &[Both; 3] };
     let delay = format!(
         "topic.delete.delay.ms={}",
         if case == Case::GracePeriodEnds { 30_000 } else { 86_400_000 }
@@ -90,7 +90,7 @@ pub(super) async fn run(harness: &mut Harness, case: Case) -> Result<()> {
             damaged_leader(harness, &original, case == Case::RestoredLeader).await
         }
         Case::NoCopy => no_copy(harness, &original).await,
-        Case::PowerCuts | Case::PowerCutsAlone => power_cuts(harness, &original).await,
+        Case::PowerCuts | Case::PowerCutsOnOneNode => power_cuts(harness, &original).await,
         Case::GracePeriodEnds => grace_period_ends(harness, &original).await,
         Case::FullDisks => full_disks(harness, &original).await,
     }
@@ -151,7 +151,7 @@ async fn check(harness: &mut Harness, original: &Original, name: &str) -> Result
     let values: Values = harness.acknowledged[&original.topic_partition].clone();
     harness.acknowledged.insert(topic_partition.clone(), values.clone());
     harness.until(&topic_partition, "a leader", |now| now.leader.is_some()).await?;
-    ensure!(harness.read(&topic_partition).await? == values, "deleted records have returned");
+    ensure!(harness.read(&topic_partition).await? == values, "deleted records have reappeared");
     ensure!(
         committed(harness, &topic_partition).await? == Some(COMMITTED),
         "the group has lost its offset"
@@ -324,7 +324,7 @@ async fn grace_period_ends(harness: &mut Harness, original: &Original) -> Result
     }
     ensure!(
         harness.admin().undelete_topic(original.id, "logs").await.is_err(),
-        "a purged topic returns"
+        "a purged topic reappears"
     );
     ensure!(harness.admin().list_groups().await?.is_empty(), "a hidden offset remains");
     Ok(())

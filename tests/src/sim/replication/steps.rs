@@ -114,7 +114,7 @@ pub(super) struct Message {
 enum Content {
     Fetch { leader: NodeId, broker_epoch: i64, wanted: PartitionRequest },
     Records { epoch: LeaderEpoch, records: Vec<u8>, offsets: LeaderOffsets },
-    Diverging { epoch: LeaderEpoch, cut: Truncation },
+    Diverging { epoch: LeaderEpoch, truncation: Truncation },
     FetchFailed,
     Proposal(AlterPartition),
     Decision(Result<(), ErrorCode>),
@@ -326,7 +326,10 @@ impl World {
         let fetched = replica.fetch(&fetch).ok()?;
         let epoch = wanted.leader_epoch;
         if let Some((theirs, end)) = fetched.diverging {
-            return Some(Content::Diverging { epoch, cut: Truncation::Diverging(theirs, end) });
+            return Some(Content::Diverging {
+                epoch,
+                truncation: Truncation::Diverging(theirs, end),
+            });
         }
         let records = fetched.plan.map(|plan| plan.load().expect("the disk works").concat());
         let Offsets { start, high_watermark, synced, .. } = fetched.offsets;
@@ -346,9 +349,9 @@ impl World {
                 let replica = node.replica.as_mut()?;
                 replica.append_copied(epoch, records.into(), offsets, TimestampMs(0)).ok()?;
             }
-            Content::Diverging { epoch, cut } => {
+            Content::Diverging { epoch, truncation } => {
                 node.forget_verified();
-                node.replica.as_mut()?.truncate_to_leader(epoch, cut, |_| Ok(())).ok()?;
+                node.replica.as_mut()?.truncate_to_leader(epoch, truncation, |_| Ok(())).ok()?;
             }
             _ => {}
         }

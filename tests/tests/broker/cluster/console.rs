@@ -83,7 +83,7 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
 /// Regression: the usual limit of four megabytes applied, so the lag of very many groups was
 /// unknown.
 #[test]
-fn a_coordinator_may_ask_for_the_tails_of_a_million_offsets() {
+fn a_coordinator_may_ask_for_the_unread_records_after_a_million_offsets() {
     let broker = Sapwood::start().expect("a broker");
     let offsets = (0..1_000_000).collect();
     let partitions = vec![CommittedOffsets { topic: "unknown".into(), partition: 0, offsets }];

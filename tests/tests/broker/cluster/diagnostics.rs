@@ -246,9 +246,9 @@ async fn an_unreachable_broker_fills_the_isr_and_acknowledges_nothing_that_only_
     let client = TestClient::to(cluster.brokers[0].address());
     // This topic shows when the controller has found the broker to be unreachable.
     let at = cluster.brokers[0].address().to_string();
-    run_sapwood(&at, "topic create witness --replica-assignment 1:2:4 -c min.insync.replicas=2")
+    run_sapwood(&at, "topic create probe --replica-assignment 1:2:4 -c min.insync.replicas=2")
         .expect("a topic");
-    let probe_topic = TopicName::new("witness").expect("a valid name");
+    let probe_topic = TopicName::new("probe").expect("a valid name");
     until(&client, &probe_topic, |_, isr| isr == nodes(&[1, 2])).await;
     let topic = create(&client, 1, &[3, 4], 2).await;
     until(&client, &topic, |_, isr| isr.len() == 2).await;
@@ -256,7 +256,7 @@ async fn an_unreachable_broker_fills_the_isr_and_acknowledges_nothing_that_only_
 
     cluster.brokers[2].stop().expect("the leader stops");
     let mut unreachable = RawClient::connect(cluster.brokers[3].address());
-    let mut request = one_record("witness", 1_000).with_acks(1);
+    let mut request = one_record("probe", 1_000).with_acks(1);
     request.topic_data[0].name = text(topic.as_str()).into();
     let produce = || {
         let code = unreachable.call(9, &request).responses[0].partition_responses[0].error_code;

@@ -42,7 +42,7 @@ async fn share_groups_are_not_enabled_over_a_state_topic_that_would_lose_records
 }
 
 #[tokio::test]
-async fn a_downgrade_keeps_the_progress_of_groups_and_never_ends_dead_letters() {
+async fn a_downgrade_keeps_the_progress_of_groups_and_never_disables_dead_letter_topics() {
     let broker = Sapwood::start_with(prepare).expect("a broker");
     let client = TestClient::to(broker.address());
     let address = broker.address();
@@ -51,7 +51,8 @@ async fn a_downgrade_keeps_the_progress_of_groups_and_never_ends_dead_letters() 
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "dlq.jobs")).await;
     write(&client, &jobs, 3).await;
     Worker::acquire(&client, &jobs, &[0, 1, 2]).await.leave(Release, &[1]).await;
-    let refusal = change(&client, [1, 1], UpgradeType::SafeDowngrade).await.expect_err("letters");
+    let refusal =
+        change(&client, [1, 1], UpgradeType::SafeDowngrade).await.expect_err("a dead-letter topic");
     assert!(refusal.contains("group \"workers\" has errors.deadletterqueue"), "{refusal}");
     set(&client, WORKERS, ("errors.deadletterqueue.topic.name", "")).await;
     change(&client, [0, 0], UpgradeType::SafeDowngrade).await.expect("a downgrade");

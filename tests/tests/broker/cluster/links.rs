@@ -116,7 +116,7 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
 }
 
 #[tokio::test]
-#[ignore = "slow: waits for several rounds of copying offsets"]
+#[ignore = "slow: waits until offsets have been copied several times"]
 async fn group_offsets_follow_the_source() {
     let old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
@@ -144,7 +144,7 @@ async fn group_offsets_follow_the_source() {
 }
 
 #[tokio::test]
-#[ignore = "slow: restarts brokers on both sides, and waits for a round of copying settings"]
+#[ignore = "slow: restarts brokers on both sides, and waits until settings are copied"]
 async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recreated() {
     let mut old = Sapwood::start().expect("a source");
     let mut new = Cluster::start(3).expect("three brokers");

@@ -30,7 +30,7 @@ fn a_health_check_tells_whether_a_broker_can_be_stopped() {
     let refused = || run_cli(&cluster, &["cluster", "health", "--can-stop", "1"]);
     assert_ne!(refused().code, Some(0), "another broker is already down");
     let is_explained = || refused().out.contains("1 of 3 voters would remain").then_some(());
-    wait::until("the silence to be noticed", Duration::from_secs(30), is_explained)
+    wait::until("the failure to be detected", Duration::from_secs(30), is_explained)
         .unwrap_or_else(|late| panic!("{late:?}, {:?}", refused()));
     let unknown = run_cli(&cluster, &["cluster", "health", "--can-stop", "9"]);
     assert!(unknown.out.contains("broker 9 is not running"), "{unknown:?}");

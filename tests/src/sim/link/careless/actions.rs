@@ -32,7 +32,7 @@ pub(super) enum Action {
     Revoke,
     Probe,
     Restart,
-    Overtake,
+    CompactAbortMarker,
     LoseTail,
     LoseSource,
     Abandon,
@@ -54,7 +54,7 @@ pub(super) const ACTIONS: [(Action, u32); 18] = [
     (Action::Revoke, 8),
     (Action::Probe, 6),
     (Action::Restart, 4),
-    (Action::Overtake, 2),
+    (Action::CompactAbortMarker, 2),
     (Action::LoseTail, 3),
     (Action::LoseSource, 1),
     (Action::Abandon, 2),
@@ -93,7 +93,7 @@ impl Run {
                 self.site(side).kill();
                 Box::pin(self.site(side).restart()).await;
             }
-            Action::Overtake => Box::pin(self.overtake()).await,
+            Action::CompactAbortMarker => Box::pin(self.compact_abort_marker()).await,
             Action::LoseTail => Box::pin(self.lose_tail()).await,
             Action::LoseSource => Box::pin(self.lose_source()).await,
             Action::Abandon => Box::pin(self.abandon()).await,
@@ -263,7 +263,7 @@ impl Run {
 
     /// Stops this cluster in the middle of a transaction, until the source has compacted away the
     /// marker that aborts it.
-    async fn overtake(&mut self) {
+    async fn compact_abort_marker(&mut self) {
         if self.coordinator() != Side::Source {
             return;
         }

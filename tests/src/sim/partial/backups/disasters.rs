@@ -139,7 +139,7 @@ async fn rehearse(scenario: &mut Scenario<'_>, second: &mut Harness) -> Result<(
     scenario.watch(2 * PROMPTLY, |_| false).await?;
     ensure!(
         site.writes() == before,
-        "a rehearsal takes records: {:?} after {before:?}",
+        "a rehearsal accepts records: {:?} after {before:?}",
         site.writes()
     );
     ensure!(!second.world.bucket.has_requested_changes(), "a rehearsal changes the store");

@@ -63,7 +63,7 @@ async fn isolate(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("isolated node");
     let victim = victim(scenario);
     let world = &scenario.harness.world;
-    world.network.add_fault(&Flow::of(&world.host(victim)), PacketFault::Silence);
+    world.network.add_fault(&Flow::of(&world.host(victim)), PacketFault::Blackhole);
     scenario.watch(PROMPTLY, |_| false).await?;
     scenario.watch_up_to(3_000).await
 }
@@ -141,7 +141,7 @@ pub(super) fn cut_off_controllers(scenario: &Scenario<'_>, node: NodeId) {
     let world = &scenario.harness.world;
     for other in [BACKUP_COORDINATOR, other_follower(node)] {
         let flow = Flow::to_port(&world.host(other), &world.host(node), CONTROLLER_PORT);
-        world.network.add_fault(&[flow], PacketFault::Silence);
+        world.network.add_fault(&[flow], PacketFault::Blackhole);
     }
 }
 

@@ -24,7 +24,7 @@ use crate::sim::partial::harness::{PROMPTLY, TIMEOUT};
 use crate::sim::store::{Gate, StoreFault};
 
 /// The topic whose leader changes.
-const MOVING_TOPIC: &str = "heirloom";
+const MOVING_TOPIC: &str = "failover";
 
 /// Carries out one script on a healthy cluster, and heals it.
 pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
@@ -70,7 +70,7 @@ async fn elect_lagging_replica(
     let flows = inject_packet_fault(scenario, (leader, BACKUP_COORDINATOR), delay);
     let is_written = write(scenario, topic_partition).await?;
     // The response with the new high watermark is still under way.
-    world.network.add_fault(&flows, PacketFault::Silence);
+    world.network.add_fault(&flows, PacketFault::Blackhole);
     inject_packet_fault(
         scenario,
         (other_follower(leader), BACKUP_COORDINATOR),
@@ -79,7 +79,7 @@ async fn elect_lagging_replica(
     elect(scenario, topic_partition, BACKUP_COORDINATOR).await;
     // The backup coordinator needs a moment to take the lead.
     scenario.watch(Duration::from_millis(200), |_| false).await?;
-    world.network.heal(&flows, PacketFault::Silence);
+    world.network.heal(&flows, PacketFault::Blackhole);
     world.network.heal(&flows, delay);
     world.bucket.heal();
     let now = Some(Instant::now());

@@ -293,7 +293,7 @@ impl Scenario<'_> {
         let have_written = |scenario: &Self| {
             scenario.sites.iter().zip(&before).all(|(site, before)| site.has_written_since(before))
         };
-        self.until("all topics take records", have_written).await?;
+        self.until("all topics accept records", have_written).await?;
         let now = Some(Instant::now());
         let have_backups =
             |scenario: &Self| scenario.sites.iter().all(|site| site.audit.newest > now);

@@ -141,7 +141,7 @@ async fn pass_through_trash(
     inject_fault(harness).await?;
     let is_renamed = is_recreated || harness.rng.random_ratio(1, 4);
     let name = if is_renamed { format!("old{iteration}") } else { name };
-    harness.log_event(format!("the topic returns as {name}"));
+    harness.log_event(format!("the topic is undeleted as {name}"));
     harness.admin().undelete_topic(id, &name).await?;
     inject_fault(harness).await?;
     Ok(name)

@@ -37,24 +37,24 @@ pub(super) enum Kind {
     /// Each delivery draws its acknowledgement.
     Ordinary,
     /// It is always accepted.
-    Easy,
+    AlwaysAccepted,
     /// It is always released.
     Poison,
     /// It fits into its topic only compressed, and is always rejected.
-    Bulky,
+    Oversized,
 }
 
 impl Job {
-    pub(super) fn easy(topic_partition: &TopicPartition, value: Bytes) -> Self {
+    pub(super) fn always_accepted(topic_partition: &TopicPartition, value: Bytes) -> Self {
         let topic_partition = topic_partition.clone();
         let length = Duration::ZERO;
-        Self { topic_partition, key: None, value, kind: Kind::Easy, length, delay: None }
+        Self { topic_partition, key: None, value, kind: Kind::AlwaysAccepted, length, delay: None }
     }
 
     fn draw(rng: &mut SmallRng, topic_partition: &TopicPartition, has_delays: bool) -> Self {
         let (kind, repeats) = match rng.random_range(0..40) {
             0 => (Kind::Poison, 1),
-            1 => (Kind::Bulky, BATCH_BYTES_MAX / 6),
+            1 => (Kind::Oversized, BATCH_BYTES_MAX / 6),
             _ => (Kind::Ordinary, rng.random_range(1..20)),
         };
         let length_ms = match rng.random_range(0..30) {
@@ -87,7 +87,8 @@ pub(super) async fn write_all(queue: &Queue) -> Result<()> {
     let compression = *Compression::ALL[1..].choose(&mut rng).expect("not empty");
     let producer = producer(queue, compression)?;
     if queue.plan.has_delays {
-        let job = Job { delay: Some(LONG_DELAY), ..Job::easy(&partitions[0], Bytes::new()) };
+        let job =
+            Job { delay: Some(LONG_DELAY), ..Job::always_accepted(&partitions[0], Bytes::new()) };
         write(queue, &producer, vec![job]).await?;
     }
     for _ in 0..BURSTS {

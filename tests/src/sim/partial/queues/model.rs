@@ -275,7 +275,8 @@ impl Model {
         }
         (entry.ready_at, entry.finished_at) = (None, Some(Instant::now()));
         entry.dead_letter_read_at = entry.finished_at;
-        let kind = if entry.job.kind == Kind::Bulky { "bulky dead letter" } else { "dead letter" };
+        let kind =
+            if entry.job.kind == Kind::Oversized { "oversized dead letter" } else { "dead letter" };
         self.count(kind);
     }
 
@@ -292,7 +293,7 @@ impl Model {
                         || without_dead_letter_topic.end < at.start
                 }
                 (Some(_), None) => false,
-                (None, _) => self.plan.has_dead_letters && entry.job.kind != Kind::Easy,
+                (None, _) => self.plan.has_dead_letters && entry.job.kind != Kind::AlwaysAccepted,
             };
             if needs_dead_letter && entry.dead_letter_read_at.is_none() {
                 self.world.record_violation(format!(

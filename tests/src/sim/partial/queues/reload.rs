@@ -26,7 +26,7 @@ const READ_BYTES_MAX: u64 = 512 << 10;
 pub(super) async fn check(harness: &mut Harness, queue: &Queue) -> Result<()> {
     let topic_partition = &queue.plan.partitions()[0];
     let producer = jobs::producer(queue, Compression::None)?;
-    let finished = Job::easy(topic_partition, vec![0; FINISHED.1].into());
+    let finished = Job::always_accepted(topic_partition, vec![0; FINISHED.1].into());
     jobs::write(queue, &producer, vec![finished; FINISHED.0]).await?;
     queue.drain().await?;
 
@@ -41,9 +41,10 @@ pub(super) async fn check(harness: &mut Harness, queue: &Queue) -> Result<()> {
         queue.restart.notify_waiters();
         sleep(ABSENCE).await;
     }
-    jobs::write(queue, &producer, vec![Job::easy(topic_partition, Bytes::new())]).await?;
+    jobs::write(queue, &producer, vec![Job::always_accepted(topic_partition, Bytes::new())])
+        .await?;
     queue.drain().await?;
     let read = bytes_read() - before;
-    ensure!(read <= 2 * READ_BYTES_MAX, "a load of two unfinished jobs reads {read} bytes");
+    ensure!(read <= 2 * READ_BYTES_MAX, "loading two unfinished jobs reads {read} bytes");
     Ok(())
 }

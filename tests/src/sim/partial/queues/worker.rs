@@ -128,9 +128,9 @@ impl<'a> Worker<'a> {
             sleep_until(limit.min(Instant::now() + job.length)).await;
             let acknowledge_type = match (job.kind, rng.random_range(0..100)) {
                 (Kind::Ordinary, 0) if self.queue.plan.has_failures => None,
-                (Kind::Bulky, _) | (Kind::Ordinary, 1..8) => Some(AcknowledgeType::Reject),
+                (Kind::Oversized, _) | (Kind::Ordinary, 1..8) => Some(AcknowledgeType::Reject),
                 (Kind::Poison, _) | (Kind::Ordinary, 8..16) => Some(AcknowledgeType::Release),
-                (Kind::Easy | Kind::Ordinary, _) => Some(AcknowledgeType::Accept),
+                (Kind::AlwaysAccepted | Kind::Ordinary, _) => Some(AcknowledgeType::Accept),
             };
             if acknowledge_type.is_none() {
                 self.queue.model().forget(acquired_record.job);

@@ -56,7 +56,7 @@ async fn inject(harness: &mut Harness, topic_partition: &TopicPartition) -> Resu
             harness
                 .world
                 .network
-                .add_fault(&Flow::of(&harness.world.host(victim)), PacketFault::Silence);
+                .add_fault(&Flow::of(&harness.world.host(victim)), PacketFault::Blackhole);
         }
         _ => {
             count(harness, "lost responses");

@@ -131,7 +131,7 @@ impl Audit {
 
     fn check_leader(&self, leader: &Replica, remote: &RemoteLog, stored: &[Stored]) -> Result<()> {
         let Offsets { start, local_start, last_stable, end, .. } = leader.offsets;
-        ensure!(start >= self.model.facts().trimmed, "trimmed records return with {leader:?}");
+        ensure!(start >= self.model.facts().trimmed, "trimmed records reappear with {leader:?}");
         ensure!(end >= remote.end(), "{leader:?} ends within {remote:?}");
         let is_contiguous = start == local_start || local_start <= remote.end();
         ensure!(is_contiguous, "{leader:?} has removed records beyond {remote:?}");

@@ -54,7 +54,7 @@ pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
 /// Takes the store away for an hour. The clients are stopped meanwhile, which keeps the run short.
 pub(super) async fn long_outage(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("an hour without the store");
-    scenario.harness.world.bucket.fail(StoreFault::Away, 2 * HOUR);
+    scenario.harness.world.bucket.fail(StoreFault::Unreachable, 2 * HOUR);
     scenario.stop_clients().await?;
     sleep(HOUR).await;
     scenario.spawn_all_clients();
@@ -63,7 +63,7 @@ pub(super) async fn long_outage(scenario: &mut Scenario<'_>) -> Result<()> {
 
 async fn write_without_store(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("writes without the store");
-    scenario.harness.world.bucket.fail(StoreFault::Away, HOUR);
+    scenario.harness.world.bucket.fail(StoreFault::Unreachable, HOUR);
     scenario.watch_up_to(3_000).await?;
     scenario.await_writes("produces succeed without the store").await?;
     scenario.harness.world.bucket.heal();
@@ -116,15 +116,15 @@ async fn isolate_leader(scenario: &mut Scenario<'_>) -> Result<()> {
     };
     scenario.count("isolated leader");
     let flows = Flow::of(&scenario.harness.world.host(leader));
-    scenario.harness.world.network.add_fault(&flows, PacketFault::Silence);
+    scenario.harness.world.network.add_fault(&flows, PacketFault::Blackhole);
     scenario.watch(PROMPTLY, |_| false).await?;
     scenario.watch_up_to(6_000).await?;
-    scenario.harness.world.network.heal(&flows, PacketFault::Silence);
+    scenario.harness.world.network.heal(&flows, PacketFault::Blackhole);
     Ok(())
 }
 
 async fn await_replicas(scenario: &mut Scenario<'_>) -> Result<()> {
-    scenario.await_writes("all topics take records").await?;
+    scenario.await_writes("all topics accept records").await?;
     let what = "all replicas are in sync";
     scenario
         .until(what, |scenario| out_of_sync(&scenario.harness.world.metadata.image()).is_none())
@@ -185,7 +185,7 @@ async fn diverge(scenario: &mut Scenario<'_>, model: &Model, leader: NodeId) -> 
     let followers = world.shape.brokers().into_iter().filter(|id| *id != leader);
     let flow = |id| Flow::to_port(&world.host(id), &world.host(leader), PORT);
     let flows = Vec::from_iter(followers.map(flow));
-    world.network.add_fault(&flows, PacketFault::Silence);
+    world.network.add_fault(&flows, PacketFault::Blackhole);
     scenario.watch(Duration::from_millis(600), |_| false).await?;
     let divergence_offset = model.facts().end;
     let options = ProducerOptions { acks: Acks::Leader, idempotent: false, ..Default::default() };
@@ -197,7 +197,7 @@ async fn diverge(scenario: &mut Scenario<'_>, model: &Model, leader: NodeId) -> 
     drop(timeout(PROMPTLY, producer.flush()).await);
     scenario.audit()?;
     scenario.harness.node(leader).die(Crash::Killed);
-    world.network.heal(&flows, PacketFault::Silence);
+    world.network.heal(&flows, PacketFault::Blackhole);
     scenario
         .watch(4 * PROMPTLY, |scenario| remote_end(scenario, model) > divergence_offset)
         .await

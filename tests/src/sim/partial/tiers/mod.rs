@@ -70,7 +70,8 @@ struct Scenario<'a> {
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let has_long_outage = case == CASES - 1;
     let roles: &[_] = if has_long_outage || case.is_multiple_of(3) { &[Both] } else { &[Both; 3] };
-    let mut kinds = [Kind::Trimmed, Kind::Capped, Kind::Brief, Kind::Toggled, Kind::BackedUp];
+    let mut kinds =
+        [Kind::Trimmed, Kind::Capped, Kind::ShortRetention, Kind::Toggled, Kind::BackedUp];
     kinds.shuffle(&mut harness.rng);
     let kinds = [Kind::Kept, kinds[0], kinds[1]];
     harness.start(kinds, (roles, 1), SETTINGS).await?;
@@ -213,7 +214,7 @@ impl<'a> Scenario<'a> {
     async fn finish(mut self) -> Result<()> {
         self.harness.world.bucket.heal();
         Box::pin(owner::prepare_final_checks(&mut self)).await?;
-        self.await_writes("all topics take records").await?;
+        self.await_writes("all topics accept records").await?;
         self.stop_clients().await?;
         self.until("the local records are gone", |scenario| !scenario.has_local_records()).await?;
         for model in self.models() {
@@ -234,7 +235,10 @@ impl<'a> Scenario<'a> {
             };
             self.until("the share group has all records", has_all).await?;
         }
-        self.until("purged topics leave the bucket", |scenario| !scenario.has_purged_data()).await
+        self.until("purged topics are deleted from the bucket", |scenario| {
+            !scenario.has_purged_data()
+        })
+        .await
     }
 
     /// Returns whether a replica of a tiered topic has records on its disk.

@@ -16,7 +16,7 @@ pub(super) const RECORD_BYTES: usize = 4_000;
 /// The number of records that [`Kind::Capped`] keeps. One record fewer is below its limit, even
 /// with the headers.
 pub(super) const CAPPED_RECORDS: i64 = 12;
-/// The retention of [`Kind::Brief`].
+/// The retention of [`Kind::ShortRetention`].
 pub(super) const SHORT_RETENTION: Duration = Duration::from_secs(6);
 
 /// The choices of a topic's owner. All but the last begin as tiered topics.
@@ -29,7 +29,7 @@ pub(super) enum Kind {
     /// It has `retention.bytes`.
     Capped,
     /// It has `retention.ms`.
-    Brief,
+    ShortRetention,
     /// Its owner turns tiering, copying and the backup off and on.
     Toggled,
     /// It only has a backup, and its owner deletes records.
@@ -174,7 +174,7 @@ impl Facts {
             let later = self.end.get() - offset.get();
             let is_allowed = match kind {
                 Kind::Capped => later >= CAPPED_RECORDS,
-                Kind::Brief => age >= SHORT_RETENTION,
+                Kind::ShortRetention => age >= SHORT_RETENTION,
                 _ => offset < self.released,
             };
             ensure!(is_allowed, "offset {offset} is lost after {age:.1?}, {later} before the end");

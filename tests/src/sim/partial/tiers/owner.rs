@@ -31,8 +31,11 @@ enum Mode {
 
 pub(super) async fn create(harness: &mut Harness, kind: Kind) -> Result<Model> {
     let name = format!("{kind:?}").to_lowercase();
-    let retention_ms =
-        if kind == Kind::Brief { SHORT_RETENTION.as_millis().to_string() } else { "-1".into() };
+    let retention_ms = if kind == Kind::ShortRetention {
+        SHORT_RETENTION.as_millis().to_string()
+    } else {
+        "-1".into()
+    };
     let mut new = NewTopic::new(&name)
         .config("segment.ms", harness.rng.random_range(200..1_500_u32).to_string())
         .config("retention.ms", retention_ms);

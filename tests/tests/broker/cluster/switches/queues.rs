@@ -94,7 +94,7 @@ async fn switch((link, [source, _]): &Pair) {
 }
 
 #[tokio::test]
-async fn a_switch_waits_until_such_groups_are_empty_and_takes_their_progress_along() {
+async fn a_switch_waits_until_share_and_streams_groups_are_empty_and_moves_their_progress() {
     let pair = from_sapwood().await;
     Box::pin(switch(&pair)).await;
     assert_eq!(pair.0.start_offset(&pair.0.source, WORKERS).await, Some(2));
@@ -103,7 +103,7 @@ async fn a_switch_waits_until_such_groups_are_empty_and_takes_their_progress_alo
 /// The link's user has only the permissions that docs/migrating/moving-in.md lists.
 #[tokio::test]
 #[ignore = "slow: switches between clusters of three brokers"]
-async fn such_groups_move_between_clusters_with_acls() {
+async fn share_and_streams_groups_move_between_clusters_with_acls() {
     let secure = |_, node: &mut Properties| {
         node.set("group.streams.initial.rebalance.delay.ms", "0").enable_scram_and_acls();
     };
@@ -131,13 +131,13 @@ async fn such_groups_move_between_clusters_with_acls() {
 
 #[tokio::test]
 #[ignore = "slow: starts Apache Kafka"]
-async fn such_groups_move_from_kafka() {
+async fn share_and_streams_groups_move_from_kafka() {
     let (pair, _kafka, _dir) = from_kafka("4.4.0").await;
     Box::pin(switch(&pair)).await;
 }
 
 #[tokio::test]
-#[ignore = "slow: waits for rounds of copying"]
+#[ignore = "slow: waits until offsets have been copied several times"]
 async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_named() {
     let (link, _) = from_sapwood().await;
     write(&link.source, &link.topic, 3).await;

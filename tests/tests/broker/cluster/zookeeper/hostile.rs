@@ -17,7 +17,7 @@ use super::{BAD_ARGUMENTS, DATA_CHANGED, NO_NODE, broker};
 const UNIMPLEMENTED: i32 = -6;
 
 #[test]
-fn hostile_input_only_costs_its_sender() {
+fn hostile_input_affects_only_its_sender() {
     let broker = broker();
     let mut client = ZkClient::to(&broker);
     let handshake = || Writer::default().int(0).long(0).int(4000).long(0);
