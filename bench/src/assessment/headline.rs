@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_broker_turns_a_good_headline_into_a_warning() {
+    fn a_failed_broker_turns_a_good_headline_into_a_warning() {
         let measured = (100.0, Cause::Disk);
         let shrunk = Assessment { lost_brokers: vec![3], ..passed("B", measured) };
         let Headline { tone, text } = Headline::of_both(&passed("A", measured), &shrunk);

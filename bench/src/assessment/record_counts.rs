@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_single_fault_makes_the_counts_incomplete() {
+    fn a_single_bad_record_makes_the_counts_incomplete() {
         let all = RecordCounts { verified: 5000, ..RecordCounts::default() };
         for (record_counts, is_complete, text) in [
             (all, true, "all 5,000 arrived in order"),

@@ -35,9 +35,9 @@ pub(super) struct Queue {
     /// Time that a member works on each record
     #[arg(long, value_name = "TIME", default_value = "0s")]
     work: DurationArg,
-    /// Take at most this many records at a time [default: 500]
+    /// Acquire at most this many records at a time [default: 500]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
-    take: Option<i32>,
+    max_records: Option<i32>,
     /// Stop when no records are processed for this time
     #[arg(long, value_name = "TIME", default_value = "10s", help_heading = ADVANCED)]
     idle_timeout: DurationArg,
@@ -69,8 +69,8 @@ impl Queue {
         }
         let usual = ShareOptions::in_group(&group);
         let options = ShareOptions {
-            records_max: self.take.unwrap_or(usual.records_max),
-            is_exact: self.take.is_some(),
+            records_max: self.max_records.unwrap_or(usual.records_max),
+            is_exact: self.max_records.is_some(),
             ..usual
         };
         let wanted = self.limits.num.map_or(u64::MAX, |count| count.0);

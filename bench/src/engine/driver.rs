@@ -10,7 +10,7 @@ use protocol::ids::TimestampMs;
 use tokio::runtime::Handle;
 
 use super::control::{Recorder, RunControl, Start};
-use super::share::ProducerShare;
+use super::producer_share::ProducerShare;
 use super::tracker::{RecordContext, name};
 use super::transactions::Transactions;
 use crate::schedule::SendSchedule;

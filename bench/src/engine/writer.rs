@@ -26,7 +26,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::control::{Recorder, RunControl};
 use super::driver::{Driver, ProducerSlot};
 use super::plan::{Plan, Writing};
-use super::share::ProducerShare;
+use super::producer_share::ProducerShare;
 use super::tracker::DeliveryTracker;
 use super::transactions::Transactions;
 use crate::schedule::SendSchedule;

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_may_jump_and_climb() {
+    fn a_rate_may_step_and_ramp() {
         let seconds = Duration::from_secs;
         let schedule = RateProfile::new(&[
             RateSegment { duration: seconds(10), from: 100.0, to: 100.0 },

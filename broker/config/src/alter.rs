@@ -43,7 +43,7 @@ pub enum AlterError {
     Refused { key: String, value: String, why: &'static str },
     /// The key is read-only, or cannot be set for all brokers at once.
     #[error("Configuration {key} cannot be altered {place}")]
-    NotHere { key: String, place: String },
+    NotAlterable { key: String, place: String },
     /// APPEND or SUBTRACT was used on a key that is not a list.
     #[error(
         "Configuration {key} is of type {kind}, not a list: APPEND and SUBTRACT are not allowed"
@@ -51,14 +51,14 @@ pub enum AlterError {
     NotAList { key: String, kind: &'static str },
     /// Two overrides contradict each other.
     #[error("{0}")]
-    Contradiction(String),
+    Conflict(String),
 }
 
 impl AlterError {
     /// Returns Kafka's error code.
     pub const fn code(&self) -> ErrorCode {
         match self {
-            Self::NotHere { .. } => ErrorCode::InvalidRequest,
+            Self::NotAlterable { .. } => ErrorCode::InvalidRequest,
             _ => ErrorCode::InvalidConfig,
         }
     }
@@ -116,7 +116,7 @@ fn check_update_mode(target: Target, row: &Row) -> Result<(), AlterError> {
         (Target::EveryBroker, Update::PerBroker) => "for all brokers at once".into(),
         _ => return Ok(()),
     };
-    Err(AlterError::NotHere { key: row.key.into(), place })
+    Err(AlterError::NotAlterable { key: row.key.into(), place })
 }
 
 /// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send
@@ -138,7 +138,7 @@ pub fn check_together(
     let low = number("min.compaction.lag.ms", 0);
     let high = number("max.compaction.lag.ms", i64::MAX);
     if low > high {
-        return Err(AlterError::Contradiction(format!(
+        return Err(AlterError::Conflict(format!(
             "min.compaction.lag.ms={low} must not be greater than max.compaction.lag.ms={high}"
         )));
     }
@@ -146,7 +146,7 @@ pub fn check_together(
     // A topic that inherits compaction must not lose it merely by becoming tiered.
     let cleanup_policy = TopicConfig::resolve(all, overrides).cleanup_policy;
     let config = TopicConfig { cleanup_policy, ..TopicConfig::of(all, overrides) };
-    tiering::check_topic(topic, &config, &all.remote).map_err(AlterError::Contradiction)
+    tiering::check_topic(topic, &config, &all.remote).map_err(AlterError::Conflict)
 }
 
 /// Refuses the overrides that the brokers would ignore on one of their own topics.
@@ -191,7 +191,7 @@ pub fn check_group_together(
     all: &BrokerConfig,
 ) -> Result<(), AlterError> {
     GroupSettings::contradiction(all, overrides)
-        .map_or(Ok(()), |why| Err(AlterError::Contradiction(why)))
+        .map_or(Ok(()), |why| Err(AlterError::Conflict(why)))
 }
 
 /// Applies an operation to a key. Returns the new override, or `None` if there is none.
@@ -235,7 +235,7 @@ pub fn apply(
             if current.is_none() && layers.template(key, ConfigSource::Static).is_some() =>
         {
             let place = "with APPEND or SUBTRACT, because a configuration provider sets it";
-            return Err(AlterError::NotHere { key: key.into(), place: place.into() });
+            return Err(AlterError::NotAlterable { key: key.into(), place: place.into() });
         }
         ConfigOperation::Append | ConfigOperation::Subtract => {
             let now = current

@@ -21,7 +21,7 @@ pub(crate) enum KeyKind {
     /// A topic key, with the broker key that provides its default.
     Topic(Option<&'static str>),
     /// A key of a group, of client metrics, or of a quota.
-    Elsewhere(&'static str),
+    OtherResource(&'static str),
     /// An unknown key.
     Unknown,
 }
@@ -43,7 +43,7 @@ pub(crate) fn classify(key: &str) -> KeyKind {
     if let Some(topic) = TopicConfig::row(key) {
         return KeyKind::Topic(topic.broker_key);
     }
-    other_resource(key).map_or(KeyKind::Unknown, KeyKind::Elsewhere)
+    other_resource(key).map_or(KeyKind::Unknown, KeyKind::OtherResource)
 }
 
 fn listener_key(key: &str) -> Option<&str> {

@@ -128,7 +128,7 @@ fn is_ignored_by_kafka(key: &str, setting: &StaticValue, has_listeners: bool) ->
     let is_superseded = has_listeners
         && ["port", "host.name", "advertised.host.name", "advertised.port"].contains(&key);
     is_kafka_variable(setting)
-        && (is_superseded || matches!(classify(key), KeyKind::Topic(_) | KeyKind::Elsewhere(_)))
+        && (is_superseded || matches!(classify(key), KeyKind::Topic(_) | KeyKind::OtherResource(_)))
 }
 
 fn is_kafka_variable(setting: &StaticValue) -> bool {
@@ -268,7 +268,7 @@ fn is_applied(
             problems.push(problem.with_severity(removed.severity));
         }
         KeyKind::Topic(broker_key) => problems.push(topic_key_problem(broker_key, location)),
-        KeyKind::Elsewhere(owner) => problems.push(Problem::error(
+        KeyKind::OtherResource(owner) => problems.push(Problem::error(
             location,
             format!("it is a key of {owner}, not of a broker"),
             "Set it there, and remove it here",

@@ -98,7 +98,7 @@ fn the_file_that_kafka_ships_is_accepted_unchanged() {
 }
 
 #[test]
-fn the_strongest_source_takes_precedence() {
+fn sources_apply_in_order_of_precedence() {
     let mut sources = environment(
         file("num.partitions=2\nlog.segment.bytes=2000000\nmessage.max.bytes=5"),
         &[

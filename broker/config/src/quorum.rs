@@ -68,7 +68,7 @@ pub enum InitialControllers {
     /// Other nodes; this node may join them later (`--no-initial-controllers`).
     Others,
     /// These controllers, as `id@host:port:directory-id` (`--initial-controllers`).
-    These(Vec<(Voter, DirectoryId)>),
+    Listed(Vec<(Voter, DirectoryId)>),
 }
 
 impl InitialControllers {
@@ -85,11 +85,11 @@ impl InitialControllers {
             let id: DirectoryId = id.parse().map_err(|()| refusal(member))?;
             Ok((voter(address).map_err(|_| refusal(member))?, id))
         };
-        let these: Vec<_> = members(text).map(controller).collect::<Result<_, String>>()?;
-        if these.is_empty() {
+        let listed: Vec<_> = members(text).map(controller).collect::<Result<_, String>>()?;
+        if listed.is_empty() {
             Err("the list of controllers is empty".into())
         } else {
-            Ok(Self::These(these))
+            Ok(Self::Listed(listed))
         }
     }
 }
@@ -99,11 +99,11 @@ impl fmt::Display for InitialControllers {
         match self {
             Self::Standalone => f.write_str("standalone"),
             Self::Others => f.write_str("others"),
-            Self::These(these) => {
+            Self::Listed(listed) => {
                 let one = |(voter, id): &(Voter, DirectoryId)| {
                     format!("{}@{}:{id}", voter.id, voter.address)
                 };
-                f.write_str(&these.iter().map(one).collect::<Vec<_>>().join(","))
+                f.write_str(&listed.iter().map(one).collect::<Vec<_>>().join(","))
             }
         }
     }
@@ -124,8 +124,8 @@ mod tests {
 
     #[test]
     fn initial_controllers_can_be_formatted_and_parsed() {
-        let these = "1@a:9093:JEXY6aqzQY-32P5TStzaFg,2@[::1]:9093:MvDxzVmcRsaTz33bUuRU6A";
-        for text in ["standalone", "others", these] {
+        let listed = "1@a:9093:JEXY6aqzQY-32P5TStzaFg,2@[::1]:9093:MvDxzVmcRsaTz33bUuRU6A";
+        for text in ["standalone", "others", listed] {
             let read = InitialControllers::parse(text).expect("valid controllers");
             assert_eq!(read.to_string(), text);
         }

@@ -13,7 +13,7 @@ pub enum ThrottledReplicas {
     /// All replicas: `*`.
     All,
     /// These replicas, as `partition:broker`.
-    These(BTreeSet<(PartitionIndex, NodeId)>),
+    Listed(BTreeSet<(PartitionIndex, NodeId)>),
 }
 
 impl ThrottledReplicas {
@@ -21,7 +21,7 @@ impl ThrottledReplicas {
     pub fn has(&self, partition: PartitionIndex, broker: NodeId) -> bool {
         match self {
             Self::All => true,
-            Self::These(these) => these.contains(&(partition, broker)),
+            Self::Listed(listed) => listed.contains(&(partition, broker)),
         }
     }
 }
@@ -41,7 +41,7 @@ impl Value for ThrottledReplicas {
             });
             pair.ok_or_else(|| format!("{member:?} is not partition:broker"))
         };
-        members(text).map(pair).collect::<Result<_, _>>().map(Self::These)
+        members(text).map(pair).collect::<Result<_, _>>().map(Self::Listed)
     }
 }
 
@@ -52,8 +52,8 @@ mod tests {
     #[test]
     fn all_some_or_no_replicas_are_throttled() {
         let has = |text, partition, broker| {
-            let these = ThrottledReplicas::parse(text).expect("a valid list");
-            these.has(PartitionIndex(partition), NodeId(broker))
+            let listed = ThrottledReplicas::parse(text).expect("a valid list");
+            listed.has(PartitionIndex(partition), NodeId(broker))
         };
         assert!(has("*", 3, 4) && has("0:1, 3:4", 3, 4));
         assert!(!has("0:1,3:4", 3, 1) && !has("", 0, 1));

@@ -27,7 +27,7 @@ pub(crate) enum Change {
     TopicDeleted(String),
     TopicUndeleted(String),
     /// A topic has grown to this number of partitions.
-    TopicGrown(String, usize),
+    PartitionsAdded(String, usize),
     /// The keys have these new values; `None` if they were reset.
     Configured(ConfigResource, Vec<(Arc<str>, Option<String>)>),
     /// The same change has happened to several partitions.
@@ -55,7 +55,7 @@ pub(crate) enum PartitionChange {
     LeaderMoved(i32),
     LeaderLost,
     /// The partition has a leader again.
-    LeaderFound,
+    LeaderElected,
     LeftIsr(i32),
     JoinedIsr(i32),
     MoveEnded,
@@ -107,7 +107,8 @@ impl Changes {
             TopicDiff::Changed { name, partitions, .. } => {
                 let (Some(was), Some(is)) = (old.topic(name), new.topic(name)) else { return };
                 if is.partitions.len() > was.partitions.len() {
-                    self.general.push(Change::TopicGrown(name.to_string(), is.partitions.len()));
+                    self.general
+                        .push(Change::PartitionsAdded(name.to_string(), is.partitions.len()));
                 }
                 for index in partitions {
                     let Some((was, is)) = was.partition(*index).zip(is.partition(*index)) else {
@@ -139,7 +140,7 @@ fn of_partition(was: &Partition, is: &Partition) -> impl Iterator<Item = Partiti
     let leader = match (was.leader, is.leader) {
         (Some(from), Some(to)) if from != to => Some(PartitionChange::LeaderMoved(from.get())),
         (Some(_), None) => Some(PartitionChange::LeaderLost),
-        (None, Some(_)) => Some(PartitionChange::LeaderFound),
+        (None, Some(_)) => Some(PartitionChange::LeaderElected),
         _ => None,
     };
     let is_moving = |partition: &Partition| !partition.reassignment.is_none();

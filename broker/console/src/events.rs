@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_is_bounded_and_knows_how_far_back_it_reaches() {
+    fn the_list_is_bounded_and_reports_its_start_time() {
         let mut events = Events::default();
         let only = |change| Changes { general: vec![change], ..Changes::default() };
         events.add(at(1), only(Change::Broker(3, BrokerChange::Fenced)));

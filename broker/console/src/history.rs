@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_without_traffic_for_an_hour_gives_up_its_chart() {
+    fn the_chart_of_a_topic_without_traffic_for_an_hour_is_dropped() {
         let mut history = History::default();
         let names: Vec<Arc<str>> = (0..=TOPICS_MAX).map(|at| format!("{at:04}").into()).collect();
         let mut sent = vec![1; names.len()];

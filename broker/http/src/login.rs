@@ -43,12 +43,12 @@ pub(crate) struct Verified {
     /// It is marked as sensitive, so it is never printed.
     header: HeaderValue,
     user: String,
-    proof: Proof,
+    validity: Validity,
 }
 
-/// The fact that a verified header depends on.
+/// The condition under which a verified header stays valid.
 #[derive(Debug)]
-enum Proof {
+enum Validity {
     /// The user's stored credential at that time. Passwords in the configuration do not change.
     Password(Option<Arc<ScramCredential>>),
     /// A token that expires at this time.
@@ -73,21 +73,21 @@ impl Login<'_> {
         if let Some(user) = self.remembered(header) {
             return Ok(self.admit(&user));
         }
-        let (user, proof) = match parameter(header, "Bearer") {
+        let (user, validity) = match parameter(header, "Bearer") {
             Some(token) => self.check_token(token, issuers).await?,
             None => {
                 let (user, password) = credentials(header).ok_or(Rejection::Wrong)?;
                 // This is read first, so that a change during the check invalidates the result.
-                let proof = Proof::Password(self.stored_credential(&user));
+                let validity = Validity::Password(self.stored_credential(&user));
                 self.check_password(&user, &password).await?;
-                (user, proof)
+                (user, validity)
             }
         };
         let principal = self.admit(&user);
         // A clone would keep the connection's whole buffer alive.
         let mut header = HeaderValue::from_bytes(header.as_bytes()).expect("it was a header");
         header.set_sensitive(true);
-        *self.from.verified.lock() = Some(Verified { header, user, proof });
+        *self.from.verified.lock() = Some(Verified { header, user, validity });
         Ok(principal)
     }
 
@@ -95,9 +95,9 @@ impl Login<'_> {
         let verified = self.from.verified.lock();
         let verified = verified.as_ref()?;
         verify_slices_are_equal(verified.header.as_bytes(), header.as_bytes()).ok()?;
-        let is_valid = match &verified.proof {
-            Proof::Password(credential) => *credential == self.stored_credential(&verified.user),
-            Proof::Token(until) => self.broker.platform().clock.now().wall < *until,
+        let is_valid = match &verified.validity {
+            Validity::Password(credential) => *credential == self.stored_credential(&verified.user),
+            Validity::Token(until) => self.broker.platform().clock.now().wall < *until,
         };
         is_valid.then(|| verified.user.clone())
     }
@@ -127,12 +127,12 @@ impl Login<'_> {
         self,
         token: &str,
         issuers: &[Arc<Issuer>],
-    ) -> Result<(String, Proof), Rejection> {
+    ) -> Result<(String, Validity), Rejection> {
         let check = |issuer: &Arc<Issuer>| {
             issuer.check(token).inspect_err(|why| debug!(%why, "rejected an OAuth token")).ok()
         };
         let bearer = self.attempt("Bearer", None, || issuers.iter().find_map(check)).await?;
-        Ok((bearer.user, Proof::Token(bearer.until)))
+        Ok((bearer.user, Validity::Token(bearer.until)))
     }
 
     /// Verifies credentials at the rate that the broker allows, and records a failure.

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_of_three_voters_cannot_found_a_cluster_alone() {
+    async fn one_of_three_voters_cannot_create_a_cluster_alone() {
         let disk = MemDisk::new();
         make_log_dir(&disk);
         let refused = start(&disk, &[1, 2, 3]).await.expect_err("it is a minority");

@@ -12,8 +12,8 @@ use storage::dir::DirectoryId;
 
 use super::addresses::Addresses;
 use super::adopted::Adopted;
+use super::check_quorum::Contact;
 use super::confirmed::Confirmations;
-use super::contact::Contact;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::membership::Members;

@@ -31,7 +31,7 @@ use super::configured::{Answers, ConfiguredController, JoinOptions, RETRY_DELAY,
 use super::discovery_step::{DiscoveryStep, next_step};
 use super::host::RaftHost;
 use super::membership::LIVENESS_TIMEOUT;
-use super::message::{Fetch, Joining, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
+use super::message::{Fetch, JoinRequest, Message, NodeInfo, QuorumRole, RelayedMessage, Response};
 use super::network::MessageClass;
 use super::start_error::StartError;
 use super::types::Member;
@@ -171,7 +171,7 @@ impl RaftHost {
         let named = options.controllers.iter().find(|named| named.id == Some(me.node_id));
         let endpoints = named.map_or_else(|| me.endpoints.clone(), |me| me.endpoints.to_vec());
         let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
-        let joining = Joining { directory_id: me.directory_id, member, role: options.role };
+        let joining = JoinRequest { directory_id: me.directory_id, member, role: options.role };
         match self.call_active(&Message::Join(joining), at).await {
             Ok(Response::JoinedAsObserver(why)) => {
                 format!("this node has joined the quorum as an observer: {why}")

@@ -36,6 +36,7 @@
 
 mod addresses;
 mod adopted;
+mod check_quorum;
 mod clocks;
 mod cluster_check;
 #[cfg(test)]
@@ -45,7 +46,6 @@ mod components;
 mod configured;
 mod confirmed;
 mod connections;
-mod contact;
 mod controller_loop;
 mod discovery;
 mod discovery_step;

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
-use super::message::{Joining, Leaving, QuorumRole, Response};
+use super::message::{JoinRequest, LeaveRequest, QuorumRole, Response};
 use super::state_machine::Raft;
 use super::types::{Member, Membership, Metrics, error_text};
 
@@ -78,11 +78,11 @@ impl Members {
     }
 
     /// Adds a node, replacing an earlier member with the same `node.id`, or updates its entry.
-    pub(crate) async fn add(&self, joining: Joining) -> Result<Response, String> {
+    pub(crate) async fn add(&self, joining: JoinRequest) -> Result<Response, String> {
         if let Some(elsewhere) = redirect(&self.metrics(), &self.addresses)? {
             return Ok(elsewhere);
         }
-        let Joining { directory_id: id, member, role } = joining;
+        let JoinRequest { directory_id: id, member, role } = joining;
         let node = member.node_id;
         match self.add_observer(id, member).await? {
             Some(index) if role != QuorumRole::Observer => {
@@ -94,14 +94,14 @@ impl Members {
     }
 
     /// Removes a member, or demotes a voter to an observer.
-    pub(crate) async fn remove(&self, leaving: Leaving) -> Result<Response, String> {
+    pub(crate) async fn remove(&self, leaving: LeaveRequest) -> Result<Response, String> {
         if let Some(elsewhere) = redirect(&self.metrics(), &self.addresses)? {
             return Ok(elsewhere);
         }
         let permit = self.acquire_permit().await?;
         let mut voters = permit.voters();
         match leaving {
-            Leaving::Voter(id) => {
+            LeaveRequest::Voter(id) => {
                 if !voters.remove(&id) {
                     return Err(format!("no voter has directory.id {id}"));
                 }
@@ -111,7 +111,7 @@ impl Members {
                 info!(directory = %id, "removing a voter");
                 self.change(ChangeMembers::ReplaceAllVoters(voters)).await?;
             }
-            Leaving::Node(node) => {
+            LeaveRequest::Node(node) => {
                 let gone = &permit.directories_of(node) - &voters;
                 // A removed broker stops receiving the metadata log, so a live one would never
                 // learn that it has to register again.

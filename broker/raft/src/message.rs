@@ -49,9 +49,9 @@ pub(crate) enum Message {
     /// Introduces the sender, and asks for the receiver's introduction. Needs no directory id.
     Introduce(NodeInfo),
     /// Asks to add a node, or to update its entry. Needs no directory id.
-    Join(Joining),
+    Join(JoinRequest),
     /// Asks to remove a member. Needs no directory id.
-    Leave(Leaving),
+    Leave(LeaveRequest),
     /// Fetches a relayed message, for a member that accepts no connections. Includes the last
     /// message's answer. Needs no directory id.
     Fetch(Fetch),
@@ -68,7 +68,7 @@ pub(crate) enum Message {
 
 /// A node to add.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Joining {
+pub(crate) struct JoinRequest {
     /// The directory for its log.
     pub(crate) directory_id: DirectoryId,
     /// Its entry in the membership.
@@ -90,7 +90,7 @@ pub enum QuorumRole {
 
 /// A member to remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Leaving {
+pub(crate) enum LeaveRequest {
     /// Demotes a voter to an observer, which still receives the log.
     Voter(DirectoryId),
     /// Removes the node permanently, unless it is a voter.
@@ -234,7 +234,7 @@ enums! {
         1 => Voter,
         2 => VoterNow,
     }
-    Leaving: "unknown quorum removal" {
+    LeaveRequest: "unknown quorum removal" {
         0 => Voter(it),
         1 => Node(it),
     }
@@ -271,7 +271,7 @@ structs! {
     Submit { request, wait_ms }
     Submitted { reply, applied }
     NodeInfo { node_id, directory_id, cluster_id, has_log, endpoints, features, adopted }
-    Joining { directory_id, member, role }
+    JoinRequest { directory_id, member, role }
     Fetch { directory_id, answered }
     RelayedMessage { number, bytes }
     LastKnownState { by, confirmed }
@@ -416,9 +416,9 @@ mod tests {
             Message::Introduce(NodeInfo { adopted, ..introduction.clone() }),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
-            Message::Join(Joining { directory_id: dir(3), member, role: QuorumRole::VoterNow }),
-            Message::Leave(Leaving::Voter(dir(3))),
-            Message::Leave(Leaving::Node(NodeId(3))),
+            Message::Join(JoinRequest { directory_id: dir(3), member, role: QuorumRole::VoterNow }),
+            Message::Leave(LeaveRequest::Voter(dir(3))),
+            Message::Leave(LeaveRequest::Node(NodeId(3))),
             Message::Fetch(Fetch { directory_id: dir(3), answered: Some(relayed.clone()) }),
             Message::GetConfirmedState(dir(3)),
             Message::Confirm(Confirmation {

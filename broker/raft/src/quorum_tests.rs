@@ -458,7 +458,7 @@ async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
 /// Regression: the node checked its membership in Raft's metrics, which lag behind, and so needed a
 /// second round of discovery.
 #[tokio::test(start_paused = true)]
-async fn the_only_controller_creates_its_cluster_in_one_round() {
+async fn the_only_controller_creates_its_cluster_at_the_first_attempt() {
     let mut quorum = Quorum::new(1);
     quorum.open_with(1, &[], endpoints(1)).await;
     let began = tokio::time::Instant::now();

@@ -15,10 +15,10 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
 use super::adopted::Adopted;
+use super::check_quorum::Contact;
 use super::clocks::Clocks;
 use super::components::{Components, initialize};
 use super::confirmed::Confirmations;
-use super::contact::Contact;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
 use super::membership::Members;

@@ -14,9 +14,9 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::addresses::Addresses;
+use super::check_quorum::Contact;
 use super::components::Components;
 use super::confirmed::Confirmations;
-use super::contact::Contact;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
 use super::host::RaftHost;
 use super::journal::{self, JournalOptions};

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::host::RaftHost;
 use super::membership::LIVENESS_TIMEOUT;
-use super::message::{Joining, Leaving, Message, QuorumRole};
+use super::message::{JoinRequest, LeaveRequest, Message, QuorumRole};
 use super::types::Member;
 
 /// The interval at which the removal of a node is retried. A node that has just stopped may still
@@ -31,7 +31,7 @@ impl RaftHost {
                 format!("node {node} is already a voter, with directory.id {}", known.directory_id);
             return Err(ApiError::new(ErrorCode::DuplicateVoter, message));
         }
-        let joining = Joining { directory_id: id, member, role: QuorumRole::VoterNow };
+        let joining = JoinRequest { directory_id: id, member, role: QuorumRole::VoterNow };
         self.call_leader(Message::Join(joining)).await
     }
 
@@ -48,7 +48,7 @@ impl RaftHost {
             );
             return Err(ApiError::new(ErrorCode::VoterNotFound, message));
         }
-        self.call_leader(Message::Leave(Leaving::Voter(id))).await
+        self.call_leader(Message::Leave(LeaveRequest::Voter(id))).await
     }
 
     /// Removes a node that is permanently gone, unless it is a voter.
@@ -59,7 +59,7 @@ impl RaftHost {
     pub async fn remove_node(&self, node: NodeId) -> Result<(), ApiError> {
         let until = Instant::now() + 2 * LIVENESS_TIMEOUT;
         loop {
-            let outcome = self.call_leader(Message::Leave(Leaving::Node(node))).await;
+            let outcome = self.call_leader(Message::Leave(LeaveRequest::Node(node))).await;
             if outcome.is_ok() || Instant::now() >= until {
                 return outcome;
             }

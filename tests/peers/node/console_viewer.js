@@ -86,7 +86,7 @@ async function aLongSearchStreamsAndCanBeCancelled(page) {
 
 async function liveRowsAreSortedByTime(page) {
   const row = (second) => `<tr><td>2026-01-31 14:30:${second}</td></tr>`;
-  const update = (seconds) => `data: ${JSON.stringify({ rows: seconds.map(row).join(""), passed_over: 0, notes: [] })}\n\n`;
+  const update = (seconds) => `data: ${JSON.stringify({ rows: seconds.map(row).join(""), skipped: 0, notes: [] })}\n\n`;
   // The last record is far too late to be sorted in.
   const body = [["10.100", "10.500"], ["10.900", "10.300"], ["01.000"]].map(update).join("");
   await page.route("**/topics/events/tail?*", (route) => route.fulfill({ contentType: "text/event-stream", body }), { times: 1 });

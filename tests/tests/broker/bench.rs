@@ -61,7 +61,7 @@ fn a_queue_is_drained_by_all_members_and_its_group_is_deleted() {
     let run = |line: &str| bench(&broker, dir.path(), &Vec::from_iter(line.split(' ')));
     assert_eq!(run("produce -t jobs -p 1 -n 600 -s 100 --key random:500").code, Some(0));
     let printed = run(
-        "queue -t jobs -n 600 -c 3 --take 5 --work 1ms --group-config share.key.order=true --json q.json",
+        "queue -t jobs -n 600 -c 3 --max-records 5 --work 1ms --group-config share.key.order=true --json q.json",
     );
     assert_eq!(printed.code, Some(0), "{}", printed.err);
     let counts = ["records", "busyMembers", "repeatedRecords", "unconfirmedRecords"]

@@ -72,7 +72,7 @@ def flat_out(broker, prefix=""):
     warm_up(broker, lambda: drain(broker, "warm-up", "-c", 10))
     runs = [drain(broker, f"{prefix}{count} flat out", "-c", count) for count in group_sizes()]
     # A broker that rounds a fetch up to whole batches gives 600 records for the default of 500. This run asks for 600.
-    runs += [drain(broker, f"{prefix}1 flat out, 600 at a time", "-c", 1, "--take", 600)]
+    runs += [drain(broker, f"{prefix}1 flat out, 600 at a time", "-c", 1, "--max-records", 600)]
     runs += [drain_with_java(broker, f"{prefix}Java, {count} flat out", count) for count in group_sizes()]
     return {key: value for figures in runs for key, value in figures.items()}
 
@@ -80,7 +80,7 @@ def flat_out(broker, prefix=""):
 def working(broker):
     """Members take ten records at a time, and work for 1 ms on each."""
     fill(broker, BACKLOG // 10)
-    load = lambda count: drain(broker, f"{count} at 1 ms", "-c", count, "--take", 10, "--work", "1ms")
+    load = lambda count: drain(broker, f"{count} at 1 ms", "-c", count, "--max-records", 10, "--work", "1ms")
     warm_up(broker, lambda: load(group_sizes()[-1]))
     return {key: value for count in group_sizes() for key, value in load(count).items()}
 

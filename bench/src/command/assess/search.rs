@@ -84,7 +84,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_leaping_search_finds_a_limit_on_either_side_of_its_start(limit in RATE_MIN..4e6) {
+        fn the_search_finds_a_limit_on_either_side_of_its_start(limit in RATE_MIN..4e6) {
             let steps = steps_to_find(limit, Search::up_to(1e9));
             prop_assert!(steps <= 12, "{steps}");
         }

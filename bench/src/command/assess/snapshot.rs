@@ -91,7 +91,7 @@ impl BrokerSnapshot {
                 };
                 Err(Failure::failed(format!("broker {broker} has too little disk space for a load test"))
                     .because(format!(
-                        "{free} of {total} is free, and a disk that is over {usage_max_percent}% full may cost other topics their records"
+                        "{free} of {total} is free, and a disk that is over {usage_max_percent}% full may lose records of other topics"
                     ))
                     .advise(advice))
             }
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trial_stays_far_from_the_pressure_on_the_fullest_disk() {
+    fn a_trial_stays_far_below_the_usage_limit_of_the_fullest_disk() {
         let disk = |free: &u64| LogDir {
             total_bytes: Some((100 * GIB).cast_signed()),
             usable_bytes: Some(free.cast_signed()),

@@ -131,7 +131,7 @@ fn records_read_during_the_warm_up_do_not_count() {
 }
 
 #[test]
-fn unread_records_after_a_silence_are_errors() {
+fn unread_records_after_the_idle_timeout_are_errors() {
     let plan = plan();
     let mut monitor = monitor(&plan);
     monitor.reads(seconds(0), seconds(1));

@@ -144,7 +144,7 @@ fn check_option_files(translation: &mut Translation<'_>) {
     }
     for (option, variable) in java_options::names(translation) {
         if option.starts_with('@') || option == "-XX:VMOptionsFile" {
-            let why = "Sapwood does not read that file, whose options may decide who gets in";
+            let why = "Sapwood does not read that file, whose options may affect authentication";
             let remedy = format!("Write its options in {variable} instead");
             translation.problems.push(Problem::error(
                 format!("{option} in {variable}"),

@@ -78,7 +78,7 @@ section! {
     cluster_balance: BalanceMode = "cluster.balance", "off", Check::OneOf(BalanceMode::TEXTS), CLUSTER_WIDE;
     /// The interval at which automatic balancing checks the cluster, in milliseconds. It starts
     /// when two checks in a row find an imbalance, or 16 if only the traffic is uneven. Afterwards,
-    /// it rests for 30 intervals, unless the set of available brokers or log directories changes.
+    /// it waits for 30 intervals, unless the set of available brokers or log directories changes.
     /// Sapwood-specific.
     cluster_balance_interval: Ms<i64> = "cluster.balance.interval.ms", "60000", at_least(1000), CLUSTER_WIDE;
     /// If true, leadership is automatically moved back to the preferred replicas.

@@ -170,7 +170,7 @@ fn describe(event: &Event, viewer: &Viewer) -> Option<Described> {
         Change::TopicCreated { name, .. }
         | Change::TopicDeleted(name)
         | Change::TopicUndeleted(name)
-        | Change::TopicGrown(name, _)
+        | Change::PartitionsAdded(name, _)
             if !viewer.may_name_topic(name) =>
         {
             return None;
@@ -186,7 +186,7 @@ fn describe(event: &Event, viewer: &Viewer) -> Option<Described> {
             false,
             format!("Topic {name} was undeleted; its replicas compare their logs."),
         ),
-        Change::TopicGrown(name, to) => {
+        Change::PartitionsAdded(name, to) => {
             ("topic", false, format!("Topic {name} grew to {}.", count(*to, "partition")))
         }
         Change::Configured(resource, values) => {
@@ -236,7 +236,7 @@ fn of_partitions(change: PartitionChange, number: usize) -> (&'static str, bool,
             ("leader", false, format!("The leadership of {some} moved away from broker {from}"))
         }
         PartitionChange::LeaderLost => ("leader", true, format!("{some} lost {their} leader")),
-        PartitionChange::LeaderFound => ("leader", false, format!("{some} got a leader again")),
+        PartitionChange::LeaderElected => ("leader", false, format!("{some} got a leader again")),
         PartitionChange::LeftIsr(id) => {
             ("ISR", true, format!("Broker {id} left the ISR of {some}"))
         }
@@ -283,7 +283,7 @@ fn requester<'a>(change: &'a Change, age: Duration, requests: &Requests<'a>) -> 
     let (action, name) = match change {
         Change::TopicCreated { name, .. } => (Action::CreateTopic, Some(name.as_str())),
         Change::TopicDeleted(name) => (Action::DeleteTopic, Some(name.as_str())),
-        Change::TopicGrown(name, _) => (Action::AddPartitions, Some(name.as_str())),
+        Change::PartitionsAdded(name, _) => (Action::AddPartitions, Some(name.as_str())),
         Change::Configured(
             ConfigResource { kind: ResourceKind::Topic | ResourceKind::Group, name },
             _,

@@ -57,7 +57,7 @@ pub(super) async fn section(
     let (shown, links) = paging::page(&by_lag, page, address);
     html! {
         @if !reasons.is_empty() {
-            h2 { "What the queue waits for" }
+            h2 { "Why records are waiting" }
             ul {
                 @for (of, reason) in reasons.iter().take(REASONS_MAX) { li { @if let Some(of) = of { code { (of) } " " } (reason) } }
                 @if reasons.len() > REASONS_MAX { li { "and " (reasons.len() - REASONS_MAX) " more" } }

@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 
 use super::admission::refusal;
 use super::context::PageError;
-use super::marks::{self, marked};
+use super::highlight::{self, marked};
 use super::record_query::{FORMAT_FIELDS, repeat};
 use crate::decode::{Cell, DisplayRecord};
 use crate::search::Level;
@@ -93,7 +93,9 @@ pub(super) fn more_headers(record: &DisplayRecord) -> Markup {
 pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
     let is_json = record.has_fields || record.format_label.starts_with("Avro");
     match record.value.as_deref() {
-        Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => marks::json(json, filter),
+        Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => {
+            highlight::json(json, filter)
+        }
         Some(text) => marked(text, filter.value.marks(text)),
         None => data(None),
     }

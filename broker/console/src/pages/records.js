@@ -277,7 +277,7 @@ function follow(button) {
       const news = JSON.parse(event.data);
       show(news.rows);
       shown = event.lastEventId;
-      skipped += news.passed_over;
+      skipped += news.skipped;
       setText(state, ["following", ...(skipped > 0 ? [`${skipped} offsets skipped`] : []), ...news.notes].join("; "));
     };
     source.onerror = () => {

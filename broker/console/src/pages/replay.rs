@@ -48,7 +48,7 @@ pub(super) async fn section(
     let needs = (Operation::Write, ResourceType::TransactionalId, position.as_str());
     let controls = html! {
         p.whole {
-            "The jobs go back to their topics, where every group sees them again. Dead letters of other groups are skipped. "
+            "The records go back to their topics, where every group sees them again. Dead letters of other groups are skipped. "
             "For many records or large ones, use " code { (command_line("sapwood queue replay", group, "")) } "."
         }
         label {

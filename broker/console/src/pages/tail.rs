@@ -49,7 +49,7 @@ struct Tail {
 struct Update {
     /// The new rows of the table as HTML, newest first.
     rows: String,
-    passed_over: i64,
+    skipped: i64,
     /// The reasons why records may be missing.
     notes: Vec<String>,
 }
@@ -75,7 +75,7 @@ pub(super) async fn stream(
         }
         let update = tail.read().await.unwrap_or_else(|PageError(_, why)| Update {
             rows: String::new(),
-            passed_over: 0,
+            skipped: 0,
             notes: vec![why],
         });
         let id = positions_text(&tail.positions);
@@ -108,7 +108,7 @@ impl Tail {
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
         let found = self.search.run(&cluster_query, &self.context.allowance, ranges).await;
-        let mut passed_over: i64 = found.remaining.iter().map(PartitionRange::count).sum();
+        let mut skipped: i64 = found.remaining.iter().map(PartitionRange::count).sum();
         let records =
             decoder.decode_all(&cluster_query, &self.context.allowance, found.records).await;
         let rows =
@@ -118,8 +118,8 @@ impl Tail {
             notes.push(refusal().1);
         }
         if rows.is_err() {
-            passed_over += records.len() as i64;
+            skipped += records.len() as i64;
         }
-        Ok(Update { rows: rows.map(|rows| rows.0).unwrap_or_default(), passed_over, notes })
+        Ok(Update { rows: rows.map(|rows| rows.0).unwrap_or_default(), skipped, notes })
     }
 }

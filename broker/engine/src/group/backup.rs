@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use super::machine::Coordinator;
-use super::moves::{TopicMove, offsets_name};
 use super::records::{CommittedOffset, Record};
+use super::topic_moves::{TopicMove, offsets_name};
 use crate::metadata::{Image, Trash};
 
 impl Coordinator {

@@ -13,9 +13,9 @@ use protocol::ids::{ProducerId, TopicId, TopicName};
 use protocol::messages::streams::{TaskOffset, Topology};
 
 use super::consumer::ConsumerGroup;
+use super::group_types::Caller;
 use super::ids::{GroupId, MemberId};
 use super::input::Request;
-use super::kinds::Caller;
 use super::machine::Coordinator;
 use super::member::Member;
 use super::messages::{ConsumerHeartbeat, JoinGroup, OffsetCommit, Protocol, SyncGroup};

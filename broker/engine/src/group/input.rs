@@ -10,9 +10,9 @@ use protocol::ids::TopicName;
 
 use super::ids::GroupId;
 use super::messages::*;
-use super::moves::TopicMove;
 use super::share::{ShareAdmin, ShareHeartbeat, ShareHeartbeatReply, StateWork};
 use super::streams::{StreamsHeartbeat, StreamsHeartbeatReply};
+use super::topic_moves::TopicMove;
 use crate::machine::{Ticket, requests};
 
 /// An input of the coordinator.

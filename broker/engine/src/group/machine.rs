@@ -9,19 +9,19 @@ use super::classic::ClassicGroup;
 use super::config::GroupConfig;
 use super::consumer::{ConsumerGroup, SoftState};
 use super::context::Context;
+use super::group_types::unknown_member_of;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
-use super::kinds::unknown_member_of;
 use super::messages::{
     EndStaged, Heartbeat, JoinGroup, JoinGroupReply, LeaveGroup, LeaveGroupReply, LeftMember,
     StageOffsets, SyncGroup, SyncGroupReply,
 };
-use super::moves::PendingMoves;
 use super::records::Record;
 use super::share::ShareSoftState;
 use super::stored::Stored;
 use super::streams::StreamsSoftState;
 use super::timers::{Timer, Timers};
+use super::topic_moves::PendingMoves;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Instant, Machine, Now, Out, Ticket};
 

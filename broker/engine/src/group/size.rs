@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_may_be_wide_or_large_and_may_always_shrink() {
+    fn a_group_may_have_many_topics_or_many_members_and_may_always_shrink() {
         assert!(check_items(0, 100, 100 * 999).is_ok());
         assert!(check_items(0, 10_000, 10_000 * 19).is_ok());
         assert!(check_items(0, 19_000, 19_000 * 39).is_err());

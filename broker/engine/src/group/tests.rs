@@ -110,7 +110,7 @@ fn sync(leader: &JoinGroupReply, assignment: &Bytes) -> SyncGroup {
 
 /// Many consumers that start together must not cause one rebalance each.
 #[test]
-fn two_hundred_members_that_start_together_settle_in_one_generation() {
+fn two_hundred_members_that_start_together_are_stable_after_one_generation() {
     let mut host = Host::new();
     let clients: Vec<_> = (0..200).map(|number| format!("c{number:03}")).collect();
     for client in &clients {

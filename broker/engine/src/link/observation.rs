@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn each_deviation_from_rest_prevents_the_switch_and_is_named() {
+    fn each_failed_precondition_prevents_the_switch_and_is_named() {
         type Change = fn(&mut Progress, &mut SourceEnd);
         let cases: [(Change, Check, &str); 8] = [
             (|here, _| here.durable = Offset(8), Check::Lag, "(offset 8 here, 9 at the source)"),

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_agrees_with_a_tree_and_begins_without_spare_capacity() {
+    fn it_behaves_like_a_btree_map_and_begins_without_spare_capacity() {
         let mut map = SmallMap::default();
         let mut tree = BTreeMap::new();
         for step in 0..200_usize {

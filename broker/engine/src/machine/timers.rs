@@ -67,10 +67,10 @@ mod tests {
     #[test]
     fn a_timer_that_is_set_again_fires_once_at_the_new_time() {
         let mut timers = Timers::default();
-        timers.set("sweep", at(1));
-        timers.set("sweep", at(3));
+        timers.set("expiry", at(1));
+        timers.set("expiry", at(3));
         assert_eq!(timers.pop_due(at(2)), None);
-        assert_eq!(timers.pop_due(at(3)), Some("sweep"));
+        assert_eq!(timers.pop_due(at(3)), Some("expiry"));
         assert_eq!(timers.next(), None);
     }
 
@@ -88,8 +88,8 @@ mod tests {
         let mut timers = Timers::default();
         timers.set("join", at(2));
         timers.set("sync", at(1));
-        timers.set("sweep", at(1));
-        timers.cancel(&"sweep");
+        timers.set("expiry", at(1));
+        timers.cancel(&"expiry");
         assert_eq!(timers.pop_due(at(9)), Some("sync"));
         assert_eq!(timers.pop_due(at(9)), Some("join"));
         assert_eq!(timers.pop_due(at(9)), None);

@@ -167,7 +167,7 @@ mod tests {
 
     /// Regression: twenty empty topics erased the oldest deleted topic of another tenant.
     #[test]
-    fn a_full_trash_takes_the_widest_topic_of_the_largest_holder() {
+    fn a_full_trash_evicts_the_largest_topic_of_the_tenant_that_uses_the_most() {
         for victim in [("other", 8), ("other", 6_000), ("tenant", 8)] {
             let image = trash_of([victim].into_iter().chain([("tenant", 5_000); 20]));
             let evicted = names(&beyond_capacity(&image));
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_topic_stays_if_a_large_one_must_go_anyway() {
+    fn a_small_topic_stays_if_a_large_one_must_be_evicted_anyway() {
         let image = trash_of([("a", 1), ("a", 50), ("a", 50)]);
         let all = image.trash().oldest_first().into_iter();
         let trash_usages =

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timestamp_in_the_future_does_not_keep_a_partition_for_good() {
+    fn a_timestamp_in_the_future_does_not_keep_a_partition_forever() {
         assert_eq!(plan(&[&[9_999, 2, 8], &[5, 6]], Excess::AtMost(30)), [20, 10]);
     }
 }

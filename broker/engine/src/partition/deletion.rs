@@ -28,7 +28,7 @@
 //! An *offload* ([`Partition::offload`]) deletes no records. It removes the local copies of records
 //! that committed remote segments have, and leaves the log start alone.
 
-#![expect(clippy::disallowed_methods, reason = "each deletion here asks the rule first")]
+#![expect(clippy::disallowed_methods, reason = "this module checks each deletion first")]
 
 use std::io;
 use std::ops::Range;

@@ -58,6 +58,6 @@ mod tests {
         for _ in 0..REMEMBERED_MAX {
             markers.record(ProducerId(3));
         }
-        assert!(markers.may_have_ended_since(since, ProducerId(1)), "older entries are forgotten");
+        assert!(markers.may_have_ended_since(since, ProducerId(1)), "older entries are evicted");
     }
 }

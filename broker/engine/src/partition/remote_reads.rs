@@ -202,7 +202,7 @@ mod tests {
     }
 
     fn plan(partition: &Partition<Woken>, from: i64) -> Box<RemotePlan> {
-        fetch(partition, from).expect("it is in the log").remote.expect("it is in the history")
+        fetch(partition, from).expect("it is in the log").remote.expect("it is remote-only")
     }
 
     #[test]

@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn every_reason_meets_every_fact() {
+    fn each_deletion_reason_has_the_expected_result_in_each_scenario() {
         for (scenario, change, expected) in TABLE {
             let mut inputs = permissive_inputs();
             change(&mut inputs);
@@ -495,7 +495,7 @@ mod tests {
     ];
 
     #[test]
-    fn every_offload_meets_every_fact() {
+    fn each_offload_reason_has_the_expected_result_in_each_scenario() {
         for (scenario, change, expected) in OFFLOAD_TABLE {
             let mut inputs = permissive_inputs();
             change(&mut inputs);
@@ -506,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn no_combination_of_facts_lets_the_broker_delete_what_one_of_them_forbids() {
+    fn no_combination_of_scenarios_lets_the_broker_delete_what_one_of_them_forbids() {
         for chosen in 0..1_u32 << TABLE.len() {
             let mut inputs = permissive_inputs();
             let rows = TABLE.iter().enumerate().filter(|(row, _)| chosen >> row & 1 == 1);

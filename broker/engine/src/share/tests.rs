@@ -89,12 +89,12 @@ fn earlier_leaders_and_windows_are_fenced() {
     assert_eq!(
         pair.read(3, &[(3, 0)]),
         Ok((1, 0)),
-        "the first read after an initialization cuts nothing"
+        "the first read after an initialization truncates nothing"
     );
 }
 
 #[test]
-fn the_state_forgets_offsets_that_the_log_has_lost() {
+fn the_state_drops_offsets_that_the_log_has_lost() {
     let mut pair = Pair::initialized();
     pair.write((2, 1), 10, 12..20).expect("it is stored");
     assert_eq!(pair.read(2, &[(0, 0), (1, 5), (2, 15)]), Ok((10, 3)));

@@ -1,5 +1,5 @@
 //! The state machine of the transaction coordinator: the coordinator of a two-phase commit
-//! (KIP-98), with epoch bumps (KIP-360, KIP-890). `ending` has the two phases.
+//! (KIP-98), with epoch bumps (KIP-360, KIP-890). `two_phase_commit` ends transactions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

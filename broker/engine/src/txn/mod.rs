@@ -46,7 +46,6 @@
 //! [`Coordinator::awaits_markers`] first.
 
 mod config;
-mod ending;
 mod footprint;
 mod ids;
 mod input;
@@ -55,6 +54,7 @@ mod machine;
 mod records;
 mod timers;
 mod transaction;
+mod two_phase_commit;
 
 pub use config::TransactionConfig;
 pub use ids::TransactionalId;

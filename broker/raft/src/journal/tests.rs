@@ -241,7 +241,7 @@ enum Step {
     Append(Vec<usize>),
     Vote(u64),
     TruncateLast(u64),
-    PurgeBut(u64),
+    PurgeAllBut(u64),
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
@@ -249,7 +249,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         6 => prop::collection::vec(0usize..400, 1..4).prop_map(Step::Append),
         1 => (1u64..50).prop_map(Step::Vote),
         1 => (1u64..4).prop_map(Step::TruncateLast),
-        1 => (1u64..8).prop_map(Step::PurgeBut),
+        1 => (1u64..8).prop_map(Step::PurgeAllBut),
     ];
     prop::collection::vec(step, 1..25)
 }
@@ -267,7 +267,7 @@ impl Step {
                 let last = last.map(|entry| entry.log_id).or(model.purged);
                 vec![JournalRecord::Truncate { last }]
             }
-            Self::PurgeBut(kept) => {
+            Self::PurgeAllBut(kept) => {
                 let upto = model.entries.keys().rev().nth(*kept as usize);
                 upto.map(|index| JournalRecord::Purge(log_id(*index))).into_iter().collect()
             }

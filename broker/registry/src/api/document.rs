@@ -44,7 +44,7 @@ An error has the body `{"error_code": 40401, "message": "…"}`. Its HTTP status
 | 40404, 40406 | The subject or the version is already soft-deleted. |
 | 40405, 40407 | The subject or the version must be soft-deleted first. |
 | 40408, 40409 | The subject has no configuration or no mode of its own. |
-| 40901 | The schema is incompatible. `reasons` lists the `version`, `kind`, `path` and `description` of up to 100 faults. |
+| 40901 | The schema is incompatible. `reasons` lists the `version`, `kind`, `path` and `description` of up to 100 incompatibilities. |
 | 42201, 42202, 42203, 42204 | The schema, the version, the compatibility level or the mode is invalid. |
 | 42205 | The mode or the state of the registry does not permit the change. |
 | 42206 | Another schema refers to the version. |

@@ -84,13 +84,13 @@ pub(super) fn initial_voters(
     match initial {
         Some(InitialControllers::Standalone) => me(),
         Some(InitialControllers::Others) => BTreeMap::new(),
-        Some(InitialControllers::These(these)) => {
+        Some(InitialControllers::Listed(listed)) => {
             let member = |(voter, id): &(Voter, DirectoryId)| {
                 let endpoints = endpoint(config, &voter.address).to_vec();
                 // Each controller reports its own features.
                 (*id, Member { node_id: voter.id, endpoints, features: Vec::new() })
             };
-            these.iter().map(member).collect()
+            listed.iter().map(member).collect()
         }
         None if is_alone(config) => me(),
         None => BTreeMap::new(),
@@ -112,7 +112,7 @@ pub(super) async fn check_bootstrap(
     let initial_voters = match &metadata.initial {
         Some(InitialControllers::Standalone) => 1,
         Some(InitialControllers::Others) => 0,
-        Some(InitialControllers::These(these)) => these.len(),
+        Some(InitialControllers::Listed(listed)) => listed.len(),
         None => usize::from(is_alone(config)),
     };
     if initial_voters == 0 {

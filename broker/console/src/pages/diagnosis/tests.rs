@@ -142,7 +142,7 @@ fn a_node_that_is_cut_off_does_not_blame_the_others() {
 }
 
 #[test]
-fn a_bad_log_dir_explains_its_broker_and_its_partitions() {
+fn a_bad_log_dir_is_the_cause_for_its_broker_and_its_partitions() {
     let mut snapshot = cluster();
     let with = |dir| Some(Report { log_dirs: vec![dir], ..Report::default() });
     let failure = Some("Input/output error".into());

@@ -245,7 +245,7 @@ fn all_pending_requests_are_answered_when_leadership_is_lost() {
 
 /// Regression: requests that wrote nothing were decided 256 at a time, however large they were.
 #[test]
-fn a_heartbeat_is_heard_between_two_large_requests() {
+fn a_heartbeat_is_handled_between_two_large_requests() {
     let mut active = with_brokers();
     for client in [1, 2] {
         let request = CreateTopics { validate_only: true, ..creation("a", 10_000) };

@@ -42,7 +42,7 @@ fn a_broker_of_another_cluster_is_rejected() {
     let mut harness = Harness::new(Options::default());
     let bootstrap = |wanted: Option<&str>| Bootstrap {
         cluster_id: wanted.map(Arc::from),
-        fresh_cluster_id: "drawn".into(),
+        fresh_cluster_id: "generated".into(),
         users: Vec::new(),
     };
     assert_eq!(harness.call(bootstrap(Some("ours"))).as_deref(), Ok("ours"));

@@ -10,7 +10,7 @@ use crate::metadata::{
 /// Regression: the search for a collision visited every existing variant of a name's prefix with
 /// dots and underscores.
 #[test]
-fn many_spellings_of_one_beginning_do_not_collide() {
+fn many_names_whose_prefixes_differ_only_in_dots_and_underscores_do_not_collide() {
     let mut harness = Harness::with_brokers(&[1]);
     let name = |number: usize| {
         let separator = |bit: usize| if number & (1 << bit) == 0 { "a." } else { "a_" };
@@ -23,7 +23,7 @@ fn many_spellings_of_one_beginning_do_not_collide() {
     let colliding = harness.new_topic(&name(6).replace('_', "."), 1, 1);
     assert_eq!(code(harness.create_one(colliding.clone())), ErrorCode::InvalidTopicException);
     harness.call(DeleteTopics { topics: vec![TopicRef::Name(name(6))] });
-    harness.create_one(colliding).expect("the other spelling is gone");
+    harness.create_one(colliding).expect("the colliding topic is deleted");
 }
 
 /// Regression: each entry copied all entries of its resource.

@@ -322,7 +322,7 @@ fn the_preferred_replica_is_elected_if_it_is_in_sync() {
 }
 
 #[test]
-fn an_unclean_election_takes_the_best_live_replica_and_only_when_there_is_no_leader() {
+fn an_unclean_election_picks_the_best_live_replica_and_only_when_there_is_no_leader() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2, 3]))];

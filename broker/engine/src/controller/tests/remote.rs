@@ -78,7 +78,7 @@ fn configure(harness: &mut Harness, keys: &[&str]) -> Result<(), ApiError> {
 }
 
 #[test]
-fn repeated_late_and_deposed_proposals_write_no_record() {
+fn repeated_late_and_fenced_proposals_write_no_record() {
     let mut harness = with_topic();
     let first = propose(&mut harness, 0, (0, 10));
     let second = propose(&mut harness, 5, (0, 20));
@@ -98,7 +98,7 @@ fn repeated_late_and_deposed_proposals_write_no_record() {
 }
 
 #[test]
-fn a_topic_that_has_become_tiered_gives_up_its_compacted_copy() {
+fn a_topic_that_has_become_tiered_drops_its_compacted_copy() {
     let mut harness = with_topic();
     let plain = proposal(&harness, 0, (0, 10));
     let generation = Some(Generation { number: 1, bytes: 100 });
@@ -127,7 +127,7 @@ fn a_removed_remote_log_stays_removed() {
 }
 
 #[test]
-fn tiering_is_disabled_only_with_consent() {
+fn disabling_tiering_requires_delete_on_disable() {
     let mut harness = with_topic();
     configure(&mut harness, &[TIERING]).expect("enabled");
     let late = propose(&mut harness, 0, (0, 10));

@@ -18,7 +18,7 @@ fn with_topic(partitions: i32, policy: Option<&str>) -> Harness {
 
 fn taken_over() -> Harness {
     let mut harness = with_topic(1, Some("compact"));
-    set_level(&mut harness, 1).expect("the topic is fit");
+    set_level(&mut harness, 1).expect("the topic is compacted");
     harness
 }
 

@@ -70,7 +70,7 @@ struct World {
 }
 
 #[test]
-fn no_order_of_events_loses_changes_or_revives_an_uploaded_record() {
+fn no_order_of_events_loses_changes_or_undeletes_an_uploaded_record() {
     let mut offloading_seeds = 0;
     for seed in 0..200 {
         let mut world = World::new(seed);
@@ -172,7 +172,11 @@ impl World {
         }
         if let Some(remote) = &remote {
             replica.follow_remote(epoch, remote);
-            assert!(replica.offsets().start >= remote.start, "seed {}: revived", self.seed);
+            assert!(
+                replica.offsets().start >= remote.start,
+                "seed {}: a deleted record is back",
+                self.seed
+            );
         }
     }
 

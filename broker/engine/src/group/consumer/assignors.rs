@@ -357,7 +357,7 @@ mod tests {
 
     /// Regression: each partition visited each member, which takes minutes at this size.
     #[test]
-    fn a_huge_group_in_a_rack_without_replicas_gets_even_shares() {
+    fn a_huge_group_in_a_rack_without_replicas_is_balanced() {
         let ids = Vec::from_iter((0..40_000).map(|number| MemberId::new(&number.to_string())));
         let topics = BTreeSet::from([topic(0)]);
         let subscribers = Vec::from_iter(ids.iter().map(|id| Subscriber {
@@ -373,7 +373,7 @@ mod tests {
 
     /// Regression: each pass over all partitions moved only a few of them.
     #[test]
-    fn two_members_with_long_ranges_give_a_third_its_share() {
+    fn two_members_with_long_ranges_are_balanced_with_a_third() {
         let racks = TopicRacks::from([(topic(0), vec![BTreeSet::new(); 48_000])]);
         let before = run_assignor(range, &[1, 1], &racks, &[]);
         let after = run_assignor(uniform, &[1, 1, 1], &racks, &before);
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn one_pass_levels_members_with_long_ranges() {
+    fn one_pass_balances_members_with_long_ranges() {
         let racks = vec![BTreeSet::new(); 600];
         let assignments = run_assignor(range, &[1, 1, 0], &[(topic(0), racks.clone())].into(), &[]);
         let id = MemberId::new("member");
@@ -469,7 +469,7 @@ mod tests {
         }
 
         #[test]
-        fn equal_subscribers_get_equal_shares_and_few_partitions_move(members in 1usize..9, count in 0u8..40, joins in 0usize..4) {
+        fn equal_subscribers_are_balanced_and_few_partitions_move(members in 1usize..9, count in 0u8..40, joins in 0usize..4) {
             let topic_racks = topic_racks(&[count, 3, 0]);
             let before = run_assignor(uniform, &vec![3; members], &topic_racks, &[]);
             let after = run_assignor(uniform, &vec![3; members + joins], &topic_racks, &before);
@@ -485,7 +485,7 @@ mod tests {
 
     /// librdkafka's own tests rely on this behavior.
     #[test]
-    fn a_member_that_gives_up_partitions_keeps_the_first_ones() {
+    fn a_member_that_loses_partitions_keeps_the_first_ones() {
         let topic_racks = topic_racks(&[6]);
         let mut assignments = Vec::new();
         for expected in [

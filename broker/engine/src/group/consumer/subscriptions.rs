@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_group_may_have_a_few_wide_subscriptions_but_not_one_for_each_member() {
+    fn a_large_group_may_have_a_few_long_subscriptions_but_not_one_for_each_member() {
         let [few, many] = [4, 1_000].map(group);
         assert!(check_assignment_steps(&Subscriptions::default(), &few).is_ok());
         assert!(check_assignment_steps(&few, &many).is_err());

@@ -11,7 +11,7 @@ use protocol::{ErrorCode, StrBytes};
 
 use super::partitions::{StateWork, Topics};
 use super::{MEMBER_ID_MAX, Share, assignor, candidates, listed, next_epoch};
-use crate::group::kinds::{Caller, fingerprint, not_of_type, too_large};
+use crate::group::group_types::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::roster::{Draft, Entry};
 use crate::group::size::check_items;

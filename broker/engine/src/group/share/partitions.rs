@@ -10,8 +10,8 @@ use protocol::messages::share::NamedPartitions;
 use protocol::{ErrorCode, StrBytes};
 
 use super::{Partitions, Share, ShareGroup, next_epoch};
+use crate::group::group_types::{not_of_type, too_large};
 use crate::group::ids::GroupId;
-use crate::group::kinds::{not_of_type, too_large};
 use crate::group::machine::Coordinator;
 use crate::group::records::Record;
 use crate::group::roster::{Draft, Entry};

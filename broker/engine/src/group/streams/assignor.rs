@@ -223,7 +223,7 @@ mod tests {
 
     /// Regression: each task visited each member, which takes many minutes at this size.
     #[test]
-    fn a_huge_group_gets_even_shares_and_standbys_in_other_processes() {
+    fn a_huge_group_is_balanced_and_has_its_standbys_in_other_processes() {
         let mut group = StreamsGroup { work: Some(Default::default()), ..Default::default() };
         for number in 0..10_000 {
             let process_id = text(if number % 2 == 0 { "even" } else { "odd" });

@@ -10,8 +10,8 @@ use protocol::messages::streams::*;
 
 use super::soft_state::GroupStatus;
 use super::{ACTIVE, Layout, Streams, StreamsGroup, reconcile, topics};
+use crate::group::group_types::fingerprint;
 use crate::group::ids::MemberId;
-use crate::group::kinds::fingerprint;
 use crate::group::roster::Draft;
 
 /// The endpoint epoch of a group without endpoints.

@@ -171,7 +171,7 @@ fn an_old_transaction_of_an_undeleted_topic_is_an_inconsistency_only_once_it_has
 }
 
 #[test]
-fn the_previous_backup_fills_the_gaps_without_reviving_deleted_records() {
+fn the_previous_backup_fills_the_gaps_without_restoring_deleted_records() {
     let filled = Assembly::new(&image(60), Vec::new(), |_| true).finish(&backup());
     assert_eq!(
         (&filled.coordinators, &filled.incremental_segments),

@@ -258,7 +258,7 @@ fn obsolete_remote_segments_are_replaced_and_become_garbage() {
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(0));
     let remote_segment = upload(&mut partition, 4);
     assert_eq!(partition.backed_up_to(Some(&old)), Offset(4));
-    assert!(old.may_still_commit(&remote_segment), "the garbage collection spares the copy");
+    assert!(old.may_still_commit(&remote_segment), "the garbage collection keeps the copy");
 
     upload(&mut partition, 10);
     let remote = commit(&mut partition);

@@ -177,7 +177,7 @@ fn acknowledgements_apply_as_a_whole_and_only_to_their_holder() {
 }
 
 #[test]
-fn a_poison_record_costs_only_itself() {
+fn a_poison_record_does_not_affect_the_others() {
     let mut queue = Queue::new(QueueSettings::default(), 10);
     let mut accepted = BTreeSet::new();
     while let records @ [_, ..] = &queue.offsets("a", 100)[..] {
@@ -301,7 +301,7 @@ fn a_full_window_delivers_the_known_part_of_a_batch() {
 }
 
 #[test]
-fn deleted_records_are_given_up_once_no_member_holds_them() {
+fn deleted_records_are_skipped_once_no_member_holds_them() {
     let mut queue = Queue::new(QueueSettings::default(), 100);
     queue.offsets("a", 2);
     queue.window.follow_log_start(50);

@@ -552,7 +552,7 @@ proptest! {
     }
 
     #[test]
-    fn each_partition_has_one_reader_once_the_group_settles(plan in actions()) {
+    fn each_partition_has_one_reader_once_the_group_is_stable(plan in actions()) {
         let mut run = Run::begin();
         run.play(&plan).map_err(TestCaseError::fail)?;
         // Members that have died are evicted meanwhile.

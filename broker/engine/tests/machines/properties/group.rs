@@ -432,11 +432,13 @@ fn the_generated_plans_cover_every_state_and_record_type() {
         }
         for record in &host.log {
             seen.insert(match record {
-                Record::Offset { value: None, .. } => "forgotten",
-                Record::Offset { value: Some(_), .. } => "kept",
-                Record::Group { value: None, .. } => "gone",
-                Record::Group { value: Some(value), .. } if value.members.is_empty() => "emptied",
-                Record::Group { value: Some(_), .. } => "settled",
+                Record::Offset { value: None, .. } => "offset tombstone",
+                Record::Offset { value: Some(_), .. } => "offset",
+                Record::Group { value: None, .. } => "group tombstone",
+                Record::Group { value: Some(value), .. } if value.members.is_empty() => {
+                    "empty group"
+                }
+                Record::Group { value: Some(_), .. } => "group with members",
                 Record::Staged { .. } => "staged",
                 Record::Ended { .. } => "ended",
                 Record::Consumer { .. } => "consumer protocol",
@@ -451,11 +453,11 @@ fn the_generated_plans_cover_every_state_and_record_type() {
         "CompletingRebalance",
         "Stable",
         "Dead",
-        "forgotten",
-        "kept",
-        "gone",
-        "emptied",
-        "settled",
+        "offset tombstone",
+        "offset",
+        "group tombstone",
+        "empty group",
+        "group with members",
         "staged",
         "ended",
         "FENCED_INSTANCE_ID",

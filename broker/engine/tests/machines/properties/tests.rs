@@ -21,11 +21,11 @@ enum Bug {
     /// Changes hard state in `handle`.
     HandleChangesState,
     /// Changes more hard state than it records.
-    RecordsLess,
+    OmitsRecords,
     /// Emits outputs that do not depend on its inputs alone.
     Nondeterministic,
     /// Is invalid without its soft state.
-    NeedsSoft,
+    NeedsSoftState,
     /// Asks for ticks forever.
     TicksForever,
 }
@@ -56,7 +56,7 @@ impl Machine for Counter {
 
     fn apply(&mut self, record: &u64) {
         self.hard += record;
-        if self.bug == Bug::RecordsLess {
+        if self.bug == Bug::OmitsRecords {
             self.hard += self.soft;
         }
     }
@@ -85,7 +85,7 @@ impl Subject for Counting {
     }
 
     fn check(&self, machine: &Counter) -> Result<(), String> {
-        let is_lost = machine.bug == Bug::NeedsSoft && machine.hard > 0 && machine.soft == 0;
+        let is_lost = machine.bug == Bug::NeedsSoftState && machine.hard > 0 && machine.soft == 0;
         if is_lost { Err("soft state is lost".into()) } else { Ok(()) }
     }
 }
@@ -104,9 +104,9 @@ fn a_correct_machine_passes() {
 fn each_bug_is_detected() {
     for (bug, word) in [
         (Bug::HandleChangesState, "handle has changed hard state"),
-        (Bug::RecordsLess, "replay"),
+        (Bug::OmitsRecords, "replay"),
         (Bug::Nondeterministic, "determinism"),
-        (Bug::NeedsSoft, "soft state is lost"),
+        (Bug::NeedsSoftState, "soft state is lost"),
         (Bug::TicksForever, "forever"),
     ] {
         let error = check_properties(bug).expect_err(word);

@@ -9,8 +9,8 @@
 //! | `topics logs=3 …` | sets the cluster's topics and partition counts, which the consumer protocol needs |
 //! | `heartbeat a`, `leave a b…` | `id`, `gen`, `instance` override what the member remembers |
 //! | `commit a logs-0=5 …` | commits offsets: `retention metadata version id gen`; as `nobody`, without membership |
-//! | `stage a logs-0=5 … producer=7`, `end commit producer=7` | `stage` commits offsets in a transaction, `end` ends it: `epoch` |
-//! | `fetch g`, `fetch g stable`, `forget g logs-0 …` | fetches and deletes committed offsets |
+//! | `stage a logs-0=5 … producer=7`, `end commit producer=7` | `stage` commits offsets in a transaction, `end` ends it: `epoch bumps-epoch` |
+//! | `fetch g`, `fetch g stable`, `delete-offsets g logs-0 …` | fetches and deletes committed offsets |
 //! | `describe g`, `list`, `delete g` | administrative requests |
 //! | `topics-deleted logs …` | reports that topics were deleted |
 //! | `wait 3s` | lets time pass, with a tick whenever one of the coordinator's timers is due |
@@ -316,7 +316,7 @@ impl Scenario {
     fn end(&mut self, command: &Command) -> Result<(), String> {
         let outcome = if command.word(0)? == "commit" { Outcome::Commit } else { Outcome::Abort };
         let marker = EndTransactionMarker { outcome, coordinator_epoch: 0 };
-        let bumps_epoch = command.get("raises").is_some();
+        let bumps_epoch = command.get("bumps-epoch").is_some();
         self.call("coordinator", EndStaged { producer: producer(command)?, marker, bumps_epoch })
     }
 
@@ -409,7 +409,7 @@ impl Player for Scenario {
                 topics: None,
                 require_stable: command.word(1).is_ok(),
             })?,
-            "forget" => self.delete_offsets(command)?,
+            "delete-offsets" => self.delete_offsets(command)?,
             "describe" => self.about_group(command, |group| DescribeGroup { group })?,
             "delete" => self.about_group(command, |group| DeleteGroup { group })?,
             "list" => self.list(command)?,
@@ -510,9 +510,10 @@ scripts! {
     consumers_are_fenced
     consumers_commit_in_transactions_kip_447
     consumers_commit_what_they_read_kip_1251
-    consumers_offsets_expire_after_the_last_has_gone
+    consumers_offsets_expire_after_the_last_has_left
     consumers_wait_for_a_lost_response
-    each_newcomer_extends_the_first_wait
+    each_new_member_extends_the_initial_delay
+    expiry_scan_in_the_same_tick_as_the_last_session
     first_join_waits_for_others
     group_size_is_limited
     groups_are_deleted
@@ -520,7 +521,8 @@ scripts! {
     groups_become_classic_again
     groups_without_members_become_classic
     heartbeats_and_generations
-    large_sweeps_are_split
+    instance_ids_in_groups_of_both_protocols
+    large_deletions_are_split
     leader_is_replaced
     member_id_is_required_kip_394
     members_join_again
@@ -539,6 +541,7 @@ scripts! {
     restart_before_the_assignment
     restart_keeps_members_and_offsets
     restart_while_joins_are_parked
+    second_member_causes_a_rebalance
     session_timeout
     session_timeout_limits
     static_consumer_leaves_while_it_revokes
@@ -548,9 +551,6 @@ scripts! {
     static_member_is_back_while_syncs_wait_kafka_9801
     static_member_is_fenced
     static_member_with_a_zero_rebalance_timeout
-    static_names_in_groups_of_both_protocols
-    sweep_in_the_same_tick_as_the_last_session
     topics_are_deleted
-    two_members_share
     zombie_commits
 }

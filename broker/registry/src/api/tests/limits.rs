@@ -15,7 +15,7 @@ fn request(line: &str, body: &Value) -> Request {
 }
 
 #[test]
-fn a_remembered_comparison_still_counts_its_source_in_each_answer() {
+fn a_cached_comparison_still_counts_its_source_in_each_answer() {
     let mut registry = Registry::default();
     registry.call("PUT /config", &json!({"compatibility": "BACKWARD_TRANSITIVE"}));
     write_version(&mut registry, "leaf", 1, &[]);
@@ -34,7 +34,7 @@ fn a_remembered_comparison_still_counts_its_source_in_each_answer() {
 }
 
 #[test]
-fn a_release_drops_the_parsed_schemas() {
+fn releasing_the_checks_drops_the_parsed_schemas() {
     let registry = Registry::default();
     let mut checks = Checks::default();
     let request = request("POST /subjects/a/versions", &schema(1));

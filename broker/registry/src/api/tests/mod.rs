@@ -68,7 +68,7 @@ impl Registry {
                 checks.release();
                 checks.set_frozen(true);
                 let answer = request.answer(&self.context(), &mut checks);
-                let Answer { reply, entries } = answer.expect("the checks are remembered");
+                let Answer { reply, entries } = answer.expect("the checks are cached");
                 for entry in entries {
                     self.append(entry);
                 }

@@ -114,7 +114,7 @@ fn frozen_checks_refuse_a_comparison_with_a_version_that_arrived_meanwhile() {
 }
 
 #[test]
-fn a_request_knows_its_kind() {
+fn requests_are_classified_as_lookups_by_id_changes_or_deletions() {
     let cases = [
         ("GET /schemas/ids/1?format=resolved", [true, false, false]),
         ("GET /schemas/ids/1?fetchMaxId=true", [false; 3]),

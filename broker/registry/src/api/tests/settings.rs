@@ -17,7 +17,7 @@ fn example(field: &str) -> (Value, Value) {
             (json!(true), record(&json!([{"name": "a", "type": named, "default": 0}])))
         }
         "validateNewSchemas" => {
-            (json!(false), record(&json!([{"name": "a", "type": "int", "default": "misfit"}])))
+            (json!(false), record(&json!([{"name": "a", "type": "int", "default": "not an int"}])))
         }
         "compatibilityPolicy" => {
             let text = json!({"type": "object", "properties": {"a": {"type": "string"}}});

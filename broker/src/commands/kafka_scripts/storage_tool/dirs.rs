@@ -194,8 +194,8 @@ fn format_dir(
     initial: Option<&InitialControllers>,
 ) -> Result<(), JavaException> {
     let given = match initial {
-        Some(InitialControllers::These(these)) => {
-            these.iter().find(|(voter, _)| voter.id == node_id).map(|(_, id)| *id)
+        Some(InitialControllers::Listed(listed)) => {
+            listed.iter().find(|(voter, _)| voter.id == node_id).map(|(_, id)| *id)
         }
         _ => None,
     };

@@ -130,29 +130,31 @@ pub(super) fn format_heartbeat(reply: &Result<ConsumerHeartbeatReply, ApiError>)
 }
 
 pub(super) fn format_entry(entry: &ConsumerEntry) -> String {
-    let or_gone = |what: &str, value: Option<String>| match value {
+    let or_deleted = |what: &str, value: Option<String>| match value {
         Some(value) => format!("{what} {value}"),
-        None => format!("{what} is gone"),
+        None => format!("{what} is deleted"),
     };
     match entry {
-        ConsumerEntry::Epoch(value) => or_gone("epoch", value.map(|value| value.epoch.to_string())),
+        ConsumerEntry::Epoch(value) => {
+            or_deleted("epoch", value.map(|value| value.epoch.to_string()))
+        }
         ConsumerEntry::TargetEpoch(value) => {
-            or_gone("targets of", value.map(|value| value.to_string()))
+            or_deleted("target epoch", value.map(|value| value.to_string()))
         }
         ConsumerEntry::Member(id, value) => {
-            or_gone(&format!("member {id}"), value.as_ref().map(format_member))
+            or_deleted(&format!("member {id}"), value.as_ref().map(format_member))
         }
         ConsumerEntry::Target(id, value) => {
-            or_gone(&format!("target of {id}"), value.as_ref().map(format_partitions))
+            or_deleted(&format!("target of {id}"), value.as_ref().map(format_partitions))
         }
         ConsumerEntry::Current(id, value) => {
-            or_gone(&format!("{id}"), value.as_ref().map(format_current))
+            or_deleted(&format!("{id}"), value.as_ref().map(format_current))
         }
         ConsumerEntry::Pattern(pattern, value) => {
             let names = |topics: &BTreeSet<TopicName>| {
                 topics.iter().map(TopicName::as_str).collect::<Vec<_>>().join(",")
             };
-            or_gone(&format!("pattern {pattern}"), value.as_ref().map(names))
+            or_deleted(&format!("pattern {pattern}"), value.as_ref().map(names))
         }
     }
 }
@@ -162,13 +164,13 @@ fn format_member(member: &Subscription) -> String {
     let instance = member.instance_id.as_ref().map(|name| format!("[{name}] "));
     let kind = if member.classic.is_some() { " (classic)" } else { "" };
     let topics = topics.collect::<Vec<_>>().join(",");
-    format!("{}wants {topics}{kind}", instance.unwrap_or_default())
+    format!("{}subscribes to {topics}{kind}", instance.unwrap_or_default())
 }
 
 fn format_current(current: &Current) -> String {
     let revocation = match current.state {
         MemberState::Stable => String::new(),
-        MemberState::Revoking => format!(", lets go of {}", format_partitions(&current.revoking)),
+        MemberState::Revoking => format!(", revokes {}", format_partitions(&current.revoking)),
         MemberState::Waiting => ", waits".into(),
     };
     format!(

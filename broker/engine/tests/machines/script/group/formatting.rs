@@ -16,18 +16,18 @@ pub(super) fn format_record(record: &Record) -> String {
             format!("{group} {topic}-{partition} = {}", format_offset(value))
         }
         Record::Offset { group, topic, partition, value: None } => {
-            format!("{group} {topic}-{partition} is forgotten")
+            format!("{group} {topic}-{partition} is deleted")
         }
         Record::Group { group, value: Some(value) } => {
             format!("{group} {}", format_metadata(value))
         }
-        Record::Group { group, value: None } => format!("{group} is gone"),
+        Record::Group { group, value: None } => format!("{group} is deleted"),
         Record::Share(..) | Record::Streams(..) => format!("{record:?}"),
         Record::Consumer { group, entry } => format!("{group} {}", consumer::format_entry(entry)),
         Record::Staged { group, topic, partition, value, .. } => {
-            format!("{group} will be at {topic}-{partition} {}", value.offset)
+            format!("{group} stages {topic}-{partition} {}", value.offset)
         }
-        Record::Ended { marker, .. } => format!("it is {:?}", marker.outcome),
+        Record::Ended { marker, .. } => format!("marker {:?}", marker.outcome),
     }
 }
 
@@ -76,7 +76,7 @@ pub(super) fn format_reply(reply: &Reply) -> String {
     match reply {
         Reply::JoinGroup(reply) => format_join(reply),
         Reply::SyncGroup(reply) if reply.error.is_none() => {
-            format!("share {:?}", format_bytes(&reply.assignment))
+            format!("assignment {:?}", format_bytes(&reply.assignment))
         }
         Reply::SyncGroup(reply) => format!("sync {}", reply.error.name()),
         Reply::ShareHeartbeat(_)
@@ -127,7 +127,7 @@ pub(super) fn format_reply(reply: &Reply) -> String {
                     partitions.iter().map(move |(partition, error)| (topic, partition, error))
                 })
                 .map(|(topic, partition, error)| format_outcome(topic, *partition, *error));
-            format!("forget {} {}", reply.error.name(), each.collect::<Vec<_>>().join(" "))
+            format!("delete-offsets {} {}", reply.error.name(), each.collect::<Vec<_>>().join(" "))
         }
         Reply::DeleteGroup(reply) => format!("delete {} {}", reply.group, reply.error.name()),
         Reply::DescribeGroup(group) => format_group(group),
