@@ -81,11 +81,11 @@ mod tests {
     #[test]
     fn typos_are_matched_and_other_words_are_not() {
         let names = ["apache_logs", "nginx_logs", "metrics"];
-        let of = |typed| nearest(typed, names.into_iter());
-        assert_eq!(of("apach_logs"), ["apache_logs"]);
-        assert_eq!(of("APACHE-LOGS"), ["apache_logs"]);
-        assert_eq!(of("metric"), ["metrics"]);
-        assert!(of("orders").is_empty());
+        let nearest_to = |typed| nearest(typed, names.into_iter());
+        assert_eq!(nearest_to("apach_logs"), ["apache_logs"]);
+        assert_eq!(nearest_to("APACHE-LOGS"), ["apache_logs"]);
+        assert_eq!(nearest_to("metric"), ["metrics"]);
+        assert!(nearest_to("orders").is_empty());
         assert_eq!(question(&["a", "b"]), Some("did you mean \"a\" or \"b\"?".into()));
     }
 }

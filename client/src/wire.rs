@@ -90,8 +90,8 @@ pub(crate) fn by_topic<'a, P, T>(
     topic: impl Fn(messages::TopicName, Vec<P>) -> T,
 ) -> Vec<T> {
     let mut topics: BTreeMap<&TopicName, Vec<P>> = BTreeMap::new();
-    for (of, partition) in partitions {
-        topics.entry(&of.topic).or_default().push(partition);
+    for (topic_partition, partition) in partitions {
+        topics.entry(&topic_partition.topic).or_default().push(partition);
     }
     topics.into_iter().map(|(name, partitions)| topic(text(name).into(), partitions)).collect()
 }

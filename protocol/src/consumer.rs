@@ -128,8 +128,8 @@ pub fn decode<T: Field>(bytes: Bytes) -> Result<(i16, T), InvalidBytes> {
 
 fn by_topic(partitions: &[TopicPartition]) -> Vec<TopicLayout> {
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    for of in partitions {
-        topics.entry(&of.topic).or_default().push(of.partition.get());
+    for topic_partition in partitions {
+        topics.entry(&topic_partition.topic).or_default().push(topic_partition.partition.get());
     }
     topics
         .into_iter()
@@ -141,11 +141,11 @@ fn flattened(topics: &[TopicLayout]) -> Result<Vec<TopicPartition>, InvalidBytes
     let mut all = Vec::new();
     for TopicLayout { topic, partitions } in topics {
         let topic = topic_name(topic)?;
-        let of = |index: &i32| TopicPartition {
+        let topic_partition = |index: &i32| TopicPartition {
             topic: topic.clone(),
             partition: PartitionIndex(*index),
         };
-        all.extend(partitions.iter().map(of));
+        all.extend(partitions.iter().map(topic_partition));
     }
     Ok(all)
 }

@@ -65,7 +65,7 @@ impl RebalanceListener for EventLog {
 
     fn revoked(&mut self, partitions: &[TopicPartition]) {
         self.write(|entries| {
-            entries.assigned.retain(|of| !partitions.contains(of));
+            entries.assigned.retain(|partition| !partitions.contains(partition));
             entries.revoked.extend(partitions.iter().cloned());
         });
     }

@@ -111,7 +111,7 @@ impl Consume {
     async fn has_committed(&self, session: &Session, topic: &TopicName) -> Result<bool, Failure> {
         let Some(group) = &self.group else { return Ok(false) };
         let committed = Admin::new(session.cluster.clone()).committed_offsets(group).await?;
-        Ok(committed.iter().any(|(of, at)| of.topic == *topic && at.is_some()))
+        Ok(committed.iter().any(|(partition, at)| partition.topic == *topic && at.is_some()))
     }
 
     fn options(&self) -> Result<ConsumerOptions, Failure> {

@@ -191,10 +191,10 @@ async fn read(
 async fn partitions(plan: &Plan) -> Result<BTreeMap<TopicName, Vec<TopicPartition>>, Failure> {
     let cluster = Cluster::lazily(plan.cluster.clone());
     let view = cluster.retrying(|| cluster.require(&plan.topics)).await?;
-    let of = |name: &TopicName| {
+    let partitions_of_topic = |name: &TopicName| {
         let topic = view.topics.get(name)?;
         let partition = |index| TopicPartition { topic: name.clone(), partition: index };
         Some((name.clone(), topic.partitions.iter().map(|p| partition(p.index)).collect()))
     };
-    Ok(plan.topics.iter().filter_map(of).collect())
+    Ok(plan.topics.iter().filter_map(partitions_of_topic).collect())
 }

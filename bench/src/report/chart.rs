@@ -36,13 +36,13 @@ impl Chart {
             names.iter().map(|(name, field)| ((*name).to_owned(), (*field).to_owned())).collect()
         };
         let times = |field: &str| {
-            let of = |(name, quantile): &(&str, f64)| {
+            let chart_of = |(name, quantile): &(&str, f64)| {
                 (crate::screen::percent(*quantile), format!("{field}{name}"))
             };
             let mut all: Vec<_> = QUANTILES
                 .iter()
                 .filter(|(_, quantile)| CHARTED_QUANTILES.contains(quantile))
-                .map(of)
+                .map(chart_of)
                 .collect();
             all.push(("max".into(), format!("{field}Max")));
             all

@@ -138,9 +138,9 @@ fn shown(number: f64) -> String {
 fn title(result: &StoredResult) -> String {
     let workload = result.text("workload");
     let size = result.number("messageSize").filter(|size| *size > 0.0);
-    let of = size.map_or_else(String::new, |size| format!(" of {size:.0} bytes"));
+    let size_suffix = size.map_or_else(String::new, |size| format!(" of {size:.0} bytes"));
     let partitions = result.number("partitions").unwrap_or(0.0);
-    format!("{workload}: records{of}, {partitions:.0} partitions")
+    format!("{workload}: records{size_suffix}, {partitions:.0} partitions")
 }
 
 fn notes(result: &StoredResult) -> Vec<String> {

@@ -57,8 +57,11 @@ mod tests {
     fn each_address_or_host_name_has_its_own_limit() {
         let these = PerAddress::parse("::ffff:10.0.0.1:5, [::1]:7,localhost:9").expect("limits");
         let (limits, unknown) = these.resolve();
-        let of = |address: &str| limits.get(&address.parse::<IpAddr>().expect("an address"));
-        assert_eq!((of("10.0.0.1"), of("::1"), of("127.0.0.1")), (Some(&5), Some(&7), Some(&9)));
+        let limit_of = |address: &str| limits.get(&address.parse::<IpAddr>().expect("an address"));
+        assert_eq!(
+            (limit_of("10.0.0.1"), limit_of("::1"), limit_of("127.0.0.1")),
+            (Some(&5), Some(&7), Some(&9))
+        );
         assert_eq!((limits.len(), unknown.len()), (3, 0));
         assert!(["10.0.0.1", ":5", "10.0.0.1:x"].iter().all(|bad| PerAddress::parse(bad).is_err()));
     }

@@ -84,7 +84,8 @@ impl Changes {
         // The configuration that comes or goes with a topic is not a change of its own.
         let id = |image: &Image, name: &TopicName| image.topic(name).map(|topic| topic.id);
         let is_same_topic = |name: TopicName| id(old, &name) == id(new, &name);
-        let remaining = diff.configs.iter().filter(|of| of.as_topic().is_none_or(is_same_topic));
+        let remaining =
+            diff.configs.iter().filter(|changed| changed.as_topic().is_none_or(is_same_topic));
         changes.general.extend(remaining.map(|resource| configured(resource, old, new)));
         changes
     }
@@ -159,7 +160,8 @@ fn of_partition(was: &Partition, is: &Partition) -> impl Iterator<Item = Partiti
 
 fn configured(resource: &ConfigResource, old: &Image, new: &Image) -> Change {
     let nothing = ConfigValues::new();
-    let [was, is] = [old, new].map(|image| image.configs().of(resource).map_or(&nothing, |of| of));
+    let [was, is] =
+        [old, new].map(|image| image.configs().of(resource).map_or(&nothing, |values| values));
     let keys: BTreeSet<_> = was.keys().chain(is.keys()).collect();
     let changed = keys.into_iter().filter(|key| was.get(*key) != is.get(*key));
     let changed = changed.filter(|key| !config::Grant::is_key(key));

@@ -72,7 +72,7 @@ impl GroupLag {
     pub(crate) fn used_topics(&self) -> BTreeSet<&str> {
         let owned = self.description.members.iter().flat_map(|member| &member.assignment);
         let committed = self.positions.iter().map(|position| &position.partition);
-        committed.chain(owned).map(|of| of.topic.as_str()).collect()
+        committed.chain(owned).map(|partition| partition.topic.as_str()).collect()
     }
 }
 
@@ -103,7 +103,7 @@ pub(crate) async fn groups(
         groups.retain_mut(|group| {
             group.positions.retain(|position| position.partition.topic == *topic);
             for member in &mut group.description.members {
-                member.assignment.retain(|of| of.topic == *topic);
+                member.assignment.retain(|partition| partition.topic == *topic);
             }
             !group.positions.is_empty()
         });
@@ -136,9 +136,9 @@ async fn describe(cluster_query: &ClusterQuery, name: &str) -> Result<GroupLag, 
         group.starts = timeout(START_OFFSETS_WAIT, cluster_query.admin.share_offsets(name))
             .await
             .unwrap_or_else(|_| Err(timeout_error()));
-        let positions = group.starts.iter().flatten().filter_map(|(of, offset)| {
+        let positions = group.starts.iter().flatten().filter_map(|(topic_partition, offset)| {
             Some(Position {
-                partition: of.clone(),
+                partition: topic_partition.clone(),
                 committed: offset.start?,
                 unfinished: offset.lag,
                 extent: None,
@@ -164,7 +164,8 @@ async fn describe(cluster_query: &ClusterQuery, name: &str) -> Result<GroupLag, 
 async fn add_extents(cluster_query: &ClusterQuery, groups: &mut [GroupLag]) {
     let partitions: BTreeSet<TopicPartition> =
         groups.iter().flat_map(|group| &group.positions).map(|at| at.partition.clone()).collect();
-    let mut topics: Vec<TopicName> = partitions.iter().map(|of| of.topic.clone()).collect();
+    let mut topics: Vec<TopicName> =
+        partitions.iter().map(|partition| partition.topic.clone()).collect();
     topics.dedup();
     cluster_query.get(cluster_query.cluster().refresh(TopicSelection::Topics(topics))).await;
     let partitions = Vec::from_iter(partitions);

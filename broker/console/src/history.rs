@@ -150,8 +150,8 @@ impl Series {
     }
 
     /// Returns one of the rates over the last hour, oldest first.
-    pub(crate) fn points(&self, of: impl Fn(&Rates) -> f32) -> Vec<f32> {
-        self.points.iter().map(of).collect()
+    pub(crate) fn points(&self, select: impl Fn(&Rates) -> f32) -> Vec<f32> {
+        self.points.iter().map(select).collect()
     }
 }
 

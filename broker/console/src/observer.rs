@@ -218,8 +218,9 @@ impl Observer {
         let usage = self.usage.get(MEASURE_WAIT, measure).await;
         let now = broker.platform().clock.now();
         let listeners = broker.metrics().listeners.all();
-        let certificates =
-            listeners.iter().map(|(name, of)| (Arc::clone(name), of.certificate_expiry.get()));
+        let certificates = listeners
+            .iter()
+            .map(|(name, metrics)| (Arc::clone(name), metrics.certificate_expiry.get()));
         let config = broker.config();
         let has_authorizer = broker.authorizer().is_some();
         let facts = config.cluster.listeners.iter().map(|listener| listener.facts(has_authorizer));

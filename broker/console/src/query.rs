@@ -185,7 +185,7 @@ impl ClusterQuery {
         isolation: Isolation,
     ) -> Offsets {
         let listed = self.listed(partitions, at, isolation).await.into_iter();
-        listed.filter_map(|(of, offset)| Some((of, offset?))).collect()
+        listed.filter_map(|(partition, offset)| Some((partition, offset?))).collect()
     }
 
     /// Like [`Self::offsets`], but also returns the partitions that have no matching offset, with
@@ -198,13 +198,13 @@ impl ClusterQuery {
     ) -> BTreeMap<TopicPartition, Option<Offset>> {
         let mut requests = Vec::new();
         for led in self.by_leader(partitions).into_values() {
-            let wanted: BTreeMap<_, _> = led.into_iter().map(|of| (of, at)).collect();
+            let wanted: BTreeMap<_, _> = led.into_iter().map(|partition| (partition, at)).collect();
             requests.push(async move { self.admin.list_offsets(&wanted, isolation).await });
         }
         let mut offsets = BTreeMap::new();
-        for (of, listed) in self.get_all(requests).await.into_iter().flatten() {
+        for (partition, listed) in self.get_all(requests).await.into_iter().flatten() {
             match listed {
-                Ok(listed) => offsets.extend([(of, listed.offset)]),
+                Ok(listed) => offsets.extend([(partition, listed.offset)]),
                 Err(error) => self.add_note(sentence(&error)),
             }
         }
@@ -219,9 +219,9 @@ impl ClusterQuery {
     ) -> BTreeMap<TopicPartition, (Offset, Offset)> {
         let starts = self.offsets(partitions, OffsetAt::Start, isolation);
         let (starts, ends) = join(starts, self.offsets(partitions, OffsetAt::End, isolation)).await;
-        let extent = |(of, start): (TopicPartition, Offset)| {
-            let end = *ends.get(&of)?;
-            Some((of, (start.min(end), end)))
+        let extent = |(partition, start): (TopicPartition, Offset)| {
+            let end = *ends.get(&partition)?;
+            Some((partition, (start.min(end), end)))
         };
         starts.into_iter().filter_map(extent).collect()
     }
@@ -233,14 +233,15 @@ impl ClusterQuery {
     ) -> BTreeMap<NodeId, Vec<TopicPartition>> {
         let view = self.cluster().view();
         let mut led = BTreeMap::<_, Vec<_>>::new();
-        for of in partitions {
-            match view.partition(of).map(|partition| partition.leader) {
+        for topic_partition in partitions {
+            match view.partition(topic_partition).map(|partition| partition.leader) {
                 Some(Some(leader)) if self.reachable.contains(&leader) => {
-                    led.entry(leader).or_default().push(of.clone());
+                    led.entry(leader).or_default().push(topic_partition.clone());
                 }
-                Some(None) => {
-                    self.add_note(format!("Some partitions of {} have no leader.", of.topic))
-                }
+                Some(None) => self.add_note(format!(
+                    "Some partitions of {} have no leader.",
+                    topic_partition.topic
+                )),
                 _ => {}
             }
         }

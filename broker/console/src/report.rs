@@ -186,7 +186,8 @@ impl Usage {
     pub(crate) fn measure(broker: &Broker) -> Self {
         let image = broker.image();
         let disk = |path| {
-            let (total_bytes, free_bytes) = space(path).map_or((0, 0), |of| (of.total, of.usable));
+            let (total_bytes, free_bytes) =
+                space(path).map_or((0, 0), |space| (space.total, space.usable));
             Disk { total_bytes, free_bytes, ..Disk::default() }
         };
         let mut disks: Vec<Disk> =

@@ -87,7 +87,8 @@ pub(super) async fn create(
         }
         ["admin", "reassign_partitions"] => admin.reassign(&plan(data)?).await,
         ["admin", "preferred_replica_election"] => {
-            let partitions: Vec<_> = plan(data)?.into_iter().map(|(of, _)| of).collect();
+            let partitions: Vec<_> =
+                plan(data)?.into_iter().map(|(topic_partition, _)| topic_partition).collect();
             let elected =
                 admin.elect_leaders(Election::Preferred, Some(partitions.as_slice())).await;
             let mut errors = elected.map_err(failure)?.into_iter().filter_map(|(_, one)| one.err());

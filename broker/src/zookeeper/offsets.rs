@@ -45,21 +45,26 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
         fetched => fetched.map_err(failure)?,
     };
     peer.add_bytes(OFFSET_BYTES * fetched.len());
-    let offsets: BTreeMap<TopicPartition, Offset> =
-        fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();
+    let offsets: BTreeMap<TopicPartition, Offset> = fetched
+        .into_iter()
+        .filter_map(|(topic_partition, committed)| Some((topic_partition, committed?.offset)))
+        .collect();
     let view = match *below {
         [] => View::parent(offsets.keys().next().map(|_| "offsets")),
-        [_] => View::parent(offsets.keys().map(|of| &of.topic).collect::<BTreeSet<_>>()),
+        [_] => View::parent(
+            offsets.keys().map(|topic_partition| &topic_partition.topic).collect::<BTreeSet<_>>(),
+        ),
         [_, topic] => {
-            let partitions = offsets.keys().filter(|of| of.topic.as_str() == topic);
-            View::parent(partitions.map(|of| of.partition.get()))
+            let partitions =
+                offsets.keys().filter(|topic_partition| topic_partition.topic.as_str() == topic);
+            View::parent(partitions.map(|topic_partition| topic_partition.partition.get()))
         }
         _ => {
-            let Ok((_, of)) = partition(names) else { return Ok(None) };
-            let time = times.get(&of).map_or(0, |time| time.get());
+            let Ok((_, topic_partition)) = partition(names) else { return Ok(None) };
+            let time = times.get(&topic_partition).map_or(0, |time| time.get());
             let base_stat = Stat { ctime: time, mtime: time, ..Stat::default() };
             return Ok(offsets
-                .get(&of)
+                .get(&topic_partition)
                 .map(|offset| View { base_stat, ..View::leaf(&offset.get()) }));
         }
     };
@@ -88,21 +93,27 @@ pub(super) async fn commit(
     names: &[&str],
     data: &[u8],
 ) -> Result<(), Failure> {
-    let (group, of) = partition(names)?;
+    let (group, topic_partition) = partition(names)?;
     let Some(offset) = str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()) else {
-        return Err(Failure::invalid(format!("the offset of {of} must be a decimal number")));
+        return Err(Failure::invalid(format!(
+            "the offset of {topic_partition} must be a decimal number"
+        )));
     };
     // A consumer still commits after its topic was deleted, and an error would make its next
     // rebalance fail.
-    if service.broker.image().partition(&of.topic, of.partition).is_none() {
+    if service.broker.image().partition(&topic_partition.topic, topic_partition.partition).is_none()
+    {
         let permissions = peer.permissions(&service.broker);
         permissions
-            .require(Operation::Read, ResourceType::Topic, &of.topic)
+            .require(Operation::Read, ResourceType::Topic, &topic_partition.topic)
             .map_err(|_| Code::NoAuth)?;
-        service.report(peer.address, &format!("{of} does not exist, so its offset is discarded"));
+        service.report(
+            peer.address,
+            &format!("{topic_partition} does not exist, so its offset is discarded"),
+        );
         return Ok(());
     }
-    let offsets = Committed::from([(of, CommittedOffset::at(Offset(offset)))]);
+    let offsets = Committed::from([(topic_partition, CommittedOffset::at(Offset(offset)))]);
     peer.admin.commit_offsets_for(group, &offsets, Some(RETENTION)).await.map_err(failure)
 }
 
@@ -110,9 +121,12 @@ pub(super) async fn commit(
 pub(super) async fn delete(peer: &Peer, names: &[&str]) -> Result<(), Failure> {
     let node = view(peer, names).await?;
     match (partition(names).ok(), node) {
-        (Some((group, of)), Some(_)) => {
-            peer.admin.delete_offsets(group, &[of]).await.and_then(all).map_err(failure)
-        }
+        (Some((group, topic_partition)), Some(_)) => peer
+            .admin
+            .delete_offsets(group, &[topic_partition])
+            .await
+            .and_then(all)
+            .map_err(failure),
         (Some(_), None) => Err(Code::NoNode.into()),
         (None, Some(_)) => Err(Code::NotEmpty.into()),
         (None, None) => Ok(()),

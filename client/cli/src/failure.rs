@@ -87,8 +87,8 @@ impl Failure {
     }
 
     /// Creates a failure for output that lacks the end offset of a partition.
-    pub(super) fn unknown_end(of: &protocol::ids::TopicPartition) -> Self {
-        Self::incomplete(Self::unhealthy(format!("no leader has reported the end of {of}")))
+    pub(super) fn unknown_end(partition: &protocol::ids::TopicPartition) -> Self {
+        Self::incomplete(Self::unhealthy(format!("no leader has reported the end of {partition}")))
     }
 
     /// Creates a failure without a separate cause.

@@ -118,11 +118,11 @@ mod tests {
 
     #[test]
     fn the_colour_choice_is_found_without_parsing_the_command_line() {
-        let of = |line: &str| color_of(line.split(' ').map(OsString::from));
-        assert_eq!(of("sapwood --color never --help"), ColorChoice::Never);
-        assert_eq!(of("sapwood topic list --color=always"), ColorChoice::Always);
-        assert_eq!(of("sapwood topic produce -- --color=always"), ColorChoice::Auto);
-        assert_eq!(of("sapwood --color"), ColorChoice::Auto);
-        assert_eq!(of("sapwood --colour never"), ColorChoice::Auto);
+        let color_for = |line: &str| color_of(line.split(' ').map(OsString::from));
+        assert_eq!(color_for("sapwood --color never --help"), ColorChoice::Never);
+        assert_eq!(color_for("sapwood topic list --color=always"), ColorChoice::Always);
+        assert_eq!(color_for("sapwood topic produce -- --color=always"), ColorChoice::Auto);
+        assert_eq!(color_for("sapwood --color"), ColorChoice::Auto);
+        assert_eq!(color_for("sapwood --colour never"), ColorChoice::Auto);
     }
 }

@@ -268,7 +268,7 @@ async fn describe(
         .with_resources(wire.collect())
         .with_include_synonyms(synonyms);
     let response = connection.call(&request).await?;
-    let of = |result: &DescribeConfigsResult| {
+    let configs_of = |result: &DescribeConfigsResult| {
         let same = |resource: &&&Resource| {
             resource.kind().code() == result.resource_type
                 && resource.name() == *result.resource_name
@@ -279,7 +279,7 @@ async fn describe(
         });
         Some((resource, checked.map(|()| result.configs.iter().map(entry).collect())))
     };
-    Ok(response.results.iter().filter_map(of).collect())
+    Ok(response.results.iter().filter_map(configs_of).collect())
 }
 
 fn entry(config: &DescribeConfigsResourceResult) -> ConfigEntry {

@@ -79,7 +79,9 @@ impl Admin {
         for (producer, (_, described)) in ids.keys().zip(described) {
             match described {
                 Ok(known) => {
-                    tracked.extend(known.partitions.into_iter().map(|of| (*producer, of)));
+                    tracked.extend(
+                        known.partitions.into_iter().map(|partition| (*producer, partition)),
+                    );
                 }
                 Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => {}
                 Err(error) => return Err(error),

@@ -38,7 +38,9 @@ impl Admin {
         // A coordinator stops tracking a partition only after it has written the marker.
         let again =
             self.describe_producers(untracked.iter().map(|one| one.partition.clone())).await?;
-        let again = again.into_iter().filter_map(|(of, producers)| Some((of, producers.ok()?)));
+        let again = again
+            .into_iter()
+            .filter_map(|(partition, producers)| Some((partition, producers.ok()?)));
         let still_open = open_transactions(again, TimestampMs(i64::MAX));
         let still_open =
             BTreeSet::from_iter(still_open.iter().map(|one| (&one.partition, one.since)));

@@ -114,7 +114,9 @@ impl Admin {
         broker: NodeId,
         partitions: &[TopicPartition],
     ) -> Result<ItemResults<String, LogDir>, Error> {
-        let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+        let indexes = partitions
+            .iter()
+            .map(|topic_partition| (topic_partition, topic_partition.partition.get()));
         let topics = by_topic(indexes, |name, partitions| {
             DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
         });
@@ -144,7 +146,8 @@ impl Admin {
         let paths: BTreeSet<&String> = targets.values().collect();
         let dirs = paths.into_iter().map(|path| {
             let moving = targets.iter().filter(|(_, target)| *target == path);
-            let indexes = moving.map(|(of, _)| (of, of.partition.get()));
+            let indexes = moving
+                .map(|(topic_partition, _)| (topic_partition, topic_partition.partition.get()));
             let topics = by_topic(indexes, |name, partitions| {
                 AlterReplicaLogDirTopic::default().with_name(name).with_partitions(partitions)
             });
@@ -156,12 +159,12 @@ impl Admin {
         let each = response.results.iter().flat_map(|topic| {
             topic.partitions.iter().filter_map(|result| {
                 let topic = TopicName::new(&topic.topic_name).ok()?;
-                let of =
+                let topic_partition =
                     TopicPartition { topic, partition: PartitionIndex(result.partition_index) };
-                let path = targets.get(&of)?;
-                let doing = || format!("move {of} to {path} on broker {broker}");
+                let path = targets.get(&topic_partition)?;
+                let doing = || format!("move {topic_partition} to {path} on broker {broker}");
                 let outcome = Error::check(result.error_code, None, doing);
-                Some((of, outcome))
+                Some((topic_partition, outcome))
             })
         });
         Ok(each.collect())

@@ -56,8 +56,8 @@ impl Admin {
         partitions: Vec<TopicPartition>,
     ) -> Result<BTreeMap<TopicPartition, OffsetBounds>, Error> {
         let starts: BTreeMap<TopicPartition, OffsetAt> =
-            partitions.into_iter().map(|of| (of, OffsetAt::Start)).collect();
-        let ends = starts.keys().map(|of| (of.clone(), OffsetAt::End)).collect();
+            partitions.into_iter().map(|partition| (partition, OffsetAt::Start)).collect();
+        let ends = starts.keys().map(|partition| (partition.clone(), OffsetAt::End)).collect();
         let (starts, ends) = tokio::try_join!(
             self.list_offsets(&starts, Isolation::ReadUncommitted),
             self.list_offsets(&ends, Isolation::ReadUncommitted)
@@ -68,9 +68,9 @@ impl Admin {
             return Err(error.clone());
         }
         let offset = |listed: Option<&Result<ListedOffset, Error>>| listed?.as_ref().ok()?.offset;
-        let bounds = |(of, start): (TopicPartition, Result<ListedOffset, Error>)| {
-            let end = offset(ends.get(&of));
-            (of, OffsetBounds { start: offset(Some(&start)), end })
+        let bounds = |(partition, start): (TopicPartition, Result<ListedOffset, Error>)| {
+            let end = offset(ends.get(&partition));
+            (partition, OffsetBounds { start: offset(Some(&start)), end })
         };
         Ok(starts.into_iter().map(bounds).collect())
     }
@@ -92,7 +92,9 @@ impl Admin {
             return self.committed_offsets(group).await;
         }
         let offsets = self.share_offsets(group).await?.into_iter();
-        Ok(offsets.map(|(of, offset)| (of, offset.start.map(CommittedOffset::at))).collect())
+        Ok(offsets
+            .map(|(partition, offset)| (partition, offset.start.map(CommittedOffset::at)))
+            .collect())
     }
 
     /// Sets the offsets that [`Admin::positions`] returns.
@@ -106,7 +108,7 @@ impl Admin {
         if !is_share {
             return self.commit_offsets(group, offsets).await;
         }
-        let starts = offsets.iter().map(|(of, at)| (of.clone(), at.offset)).collect();
+        let starts = offsets.iter().map(|(partition, at)| (partition.clone(), at.offset)).collect();
         self.alter_share_offsets(group, &starts)
             .await?
             .into_iter()
@@ -173,8 +175,12 @@ impl Admin {
         group: &str,
         partitions: &[TopicPartition],
     ) -> Result<ItemResults<TopicPartition, ()>, Error> {
-        let partitions = partitions.iter().map(|of| {
-            (of, OffsetDeleteRequestPartition::default().with_partition_index(of.partition.get()))
+        let partitions = partitions.iter().map(|topic_partition| {
+            (
+                topic_partition,
+                OffsetDeleteRequestPartition::default()
+                    .with_partition_index(topic_partition.partition.get()),
+            )
         });
         let topics = by_topic(partitions, |name, partitions| {
             OffsetDeleteRequestTopic::default().with_name(name).with_partitions(partitions)
@@ -191,8 +197,9 @@ impl Admin {
                     let Ok(name) = TopicName::new(&topic.name) else { continue };
                     each.extend(topic.partitions.iter().map(|partition| {
                         let index = PartitionIndex(partition.partition_index);
-                        let of = TopicPartition { topic: name.clone(), partition: index };
-                        (of, Error::check(partition.error_code, None, doing))
+                        let topic_partition =
+                            TopicPartition { topic: name.clone(), partition: index };
+                        (topic_partition, Error::check(partition.error_code, None, doing))
                     }));
                 }
                 Ok(each)

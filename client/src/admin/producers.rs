@@ -80,9 +80,10 @@ impl Admin {
         &self,
         partitions: Vec<TopicPartition>,
     ) -> Result<ProducersByPartition, Error> {
-        let wanted = partitions.into_iter().map(|of| (of, ())).collect();
+        let wanted = partitions.into_iter().map(|partition| (partition, ())).collect();
         call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
-            let partitions: Vec<TopicPartition> = wanted.into_iter().map(|(of, ())| of).collect();
+            let partitions: Vec<TopicPartition> =
+                wanted.into_iter().map(|(partition, ())| partition).collect();
             self.producers_of(leader, &partitions).await
         })
         .await
@@ -112,9 +113,9 @@ impl Admin {
                 let Ok(name) = TopicName::new(&topic.name) else { continue };
                 results.extend(topic.partitions.iter().map(|partition| {
                     let index = PartitionIndex(partition.partition_index);
-                    let of = TopicPartition { topic: name.clone(), partition: index };
-                    let producers = producers(&of, partition);
-                    (of, producers)
+                    let topic_partition = TopicPartition { topic: name.clone(), partition: index };
+                    let producers = producers(&topic_partition, partition);
+                    (topic_partition, producers)
                 }));
             }
         }
@@ -126,15 +127,15 @@ impl Admin {
     #[boxed]
     pub async fn abort_transaction(
         &self,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         transaction: TransactionInPartition,
     ) -> Result<(), Error> {
-        let wanted = BTreeMap::from([(of.clone(), transaction)]);
+        let wanted = BTreeMap::from([(partition.clone(), transaction)]);
         let each = call_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let mut results = PartitionResults::new();
-            for (of, transaction) in wanted {
-                let aborted = self.abort_on(leader, &of, transaction).await;
-                results.push((of, aborted));
+            for (partition, transaction) in wanted {
+                let aborted = self.abort_on(leader, &partition, transaction).await;
+                results.push((partition, aborted));
             }
             Ok(results)
         });
@@ -144,12 +145,12 @@ impl Admin {
     async fn abort_on(
         &self,
         leader: NodeId,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         transaction: TransactionInPartition,
     ) -> Result<(), Error> {
         let topic = WritableTxnMarkerTopic {
-            name: text(&of.topic).into(),
-            partition_indexes: vec![of.partition.get()],
+            name: text(&topic_partition.topic).into(),
+            partition_indexes: vec![topic_partition.partition.get()],
             ..WritableTxnMarkerTopic::default()
         };
         let marker = WritableTxnMarker {
@@ -166,7 +167,10 @@ impl Admin {
         let topics = response.markers.iter().flat_map(|marker| &marker.topics);
         for partition in topics.flat_map(|topic| &topic.partitions) {
             Error::check(partition.error_code, None, || {
-                format!("abort the transaction of producer {} in {of}", transaction.producer)
+                format!(
+                    "abort the transaction of producer {} in {topic_partition}",
+                    transaction.producer
+                )
             })?;
         }
         Ok(())
@@ -174,17 +178,18 @@ impl Admin {
 }
 
 fn request(partitions: &[TopicPartition]) -> DescribeProducersRequest {
-    let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+    let indexes =
+        partitions.iter().map(|topic_partition| (topic_partition, topic_partition.partition.get()));
     DescribeProducersRequest::default().with_topics(by_topic(indexes, |name, partitions| {
         TopicRequest::default().with_name(name).with_partition_indexes(partitions)
     }))
 }
 
 fn producers(
-    of: &TopicPartition,
+    partition: &TopicPartition,
     response: &PartitionResponse,
 ) -> Result<Vec<ActiveProducer>, Error> {
-    let doing = || format!("describe the producers of {of}");
+    let doing = || format!("describe the producers of {partition}");
     Error::check(response.error_code, response.error_message.as_deref(), doing)?;
     Ok(response.active_producers.iter().map(producer).collect())
 }

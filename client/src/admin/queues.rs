@@ -55,12 +55,13 @@ impl Queues {
     ) -> Self {
         let error = offsets.as_ref().err().cloned();
         let offsets = offsets.into_iter().flatten();
-        let mut partitions: BTreeMap<_, _> =
-            offsets.map(|(of, offset)| (of, QueueState { offset, records: None })).collect();
+        let mut partitions: BTreeMap<_, _> = offsets
+            .map(|(partition, offset)| (partition, QueueState { offset, records: None }))
+            .collect();
         for queue in records {
             let Ok(topic) = TopicName::new(&queue.topic) else { continue };
-            let of = TopicPartition { topic, partition: PartitionIndex(queue.partition) };
-            partitions.entry(of).or_default().records = Some(queue);
+            let partition = TopicPartition { topic, partition: PartitionIndex(queue.partition) };
+            partitions.entry(partition).or_default().records = Some(queue);
         }
         Self { partitions, is_complete, error }
     }
@@ -82,13 +83,13 @@ impl Queues {
                 .iter()
                 .map(|error| (None, format!("The group's progress is unknown: {error}."))),
         );
-        for (of, state) in &self.partitions {
+        for (partition, state) in &self.partitions {
             reasons.extend(
                 state
                     .records
                     .iter()
                     .flat_map(|record| &record.blockers)
-                    .map(|why| (Some(of), why.clone())),
+                    .map(|why| (Some(partition), why.clone())),
             );
         }
         if group.members.is_empty() {
@@ -97,26 +98,27 @@ impl Queues {
         } else if group.members.iter().all(|member| member.assignment.is_empty()) {
             reasons.push((None, "No member has a partition. Their topics do not exist, or are still being initialized.".into()));
         }
-        for (of, state) in &self.partitions {
+        for (partition, state) in &self.partitions {
             let is_fetched = state.records.as_ref().is_some_and(|records| records.sessions > 0);
             if self.is_complete
                 && !is_fetched
                 && !group.members.is_empty()
                 && state.offset.lag != Some(0)
             {
-                let why = if group.members.iter().any(|member| member.assignment.contains(of)) {
-                    "The partition is assigned, but no member fetches from it."
-                } else {
-                    "The partition is not assigned to any member."
-                };
-                reasons.push((Some(of), why.into()));
+                let why =
+                    if group.members.iter().any(|member| member.assignment.contains(partition)) {
+                        "The partition is assigned, but no member fetches from it."
+                    } else {
+                        "The partition is not assigned to any member."
+                    };
+                reasons.push((Some(partition), why.into()));
             }
             reasons.extend(
                 state
                     .records
                     .iter()
                     .flat_map(|record| delays(record, group))
-                    .map(|why| (Some(of), why)),
+                    .map(|why| (Some(partition), why)),
             );
         }
         reasons

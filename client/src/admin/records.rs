@@ -20,13 +20,14 @@ impl Admin {
         &self,
         before: &BTreeMap<TopicPartition, Option<Offset>>,
     ) -> Result<ItemResults<TopicPartition, Offset>, Error> {
-        let topics: Vec<TopicName> = before.keys().map(|of| of.topic.clone()).collect();
+        let topics: Vec<TopicName> =
+            before.keys().map(|partition| partition.topic.clone()).collect();
         self.cluster.require(&topics).await?;
         let mut by_leader: BTreeMap<NodeId, Vec<(&TopicPartition, Offset)>> = BTreeMap::new();
-        for (of, offset) in before {
-            let leader = self.cluster.leader_of(of).await?;
+        for (partition, offset) in before {
+            let leader = self.cluster.leader_of(partition).await?;
             // On the wire, −1 stands for the high watermark.
-            by_leader.entry(leader).or_default().push((of, offset.unwrap_or(Offset(-1))));
+            by_leader.entry(leader).or_default().push((partition, offset.unwrap_or(Offset(-1))));
         }
         let mut each = Vec::with_capacity(before.len());
         for (leader, partitions) in &by_leader {
@@ -40,9 +41,9 @@ impl Admin {
         leader: NodeId,
         partitions: &[(&TopicPartition, Offset)],
     ) -> Result<ItemResults<TopicPartition, Offset>, Error> {
-        let partitions = partitions.iter().map(|(of, offset)| {
+        let partitions = partitions.iter().map(|(topic_partition, offset)| {
             let partition = DeleteRecordsPartition::default().with_offset(offset.get());
-            (*of, partition.with_partition_index(of.partition.get()))
+            (*topic_partition, partition.with_partition_index(topic_partition.partition.get()))
         });
         let topics = by_topic(partitions, |name, partitions| {
             DeleteRecordsTopic::default().with_name(name).with_partitions(partitions)
@@ -57,10 +58,10 @@ impl Admin {
             let Ok(name) = TopicName::new(&topic.name) else { continue };
             each.extend(topic.partitions.iter().map(|partition| {
                 let index = PartitionIndex(partition.partition_index);
-                let of = TopicPartition { topic: name.clone(), partition: index };
-                let doing = || format!("delete records of {of}");
+                let topic_partition = TopicPartition { topic: name.clone(), partition: index };
+                let doing = || format!("delete records of {topic_partition}");
                 let checked = Error::check(partition.error_code, None, doing);
-                (of, checked.map(|()| Offset(partition.low_watermark)))
+                (topic_partition, checked.map(|()| Offset(partition.low_watermark)))
             }));
         }
         Ok(each)

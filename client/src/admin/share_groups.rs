@@ -78,12 +78,12 @@ impl Admin {
                             (partition.start_offset >= 0).then_some(Offset(partition.start_offset));
                         let leader_epoch =
                             start.map(|_| partition.leader_epoch).filter(|epoch| *epoch >= 0);
-                        let of = TopicPartition {
+                        let topic_partition = TopicPartition {
                             topic: name.clone(),
                             partition: PartitionIndex(partition.partition_index),
                         };
                         offsets.insert(
-                            of,
+                            topic_partition,
                             ShareOffset {
                                 start,
                                 leader_epoch,
@@ -105,8 +105,14 @@ impl Admin {
         group: &str,
         offsets: &BTreeMap<TopicPartition, Offset>,
     ) -> Result<ItemResults<TopicPartition, ()>, Error> {
-        let partitions = offsets.iter().map(|(of, start)| {
-            (of, AlterPartition { partition_index: of.partition.get(), start_offset: start.get() })
+        let partitions = offsets.iter().map(|(topic_partition, start)| {
+            (
+                topic_partition,
+                AlterPartition {
+                    partition_index: topic_partition.partition.get(),
+                    start_offset: start.get(),
+                },
+            )
         });
         let topics =
             by_topic(partitions, |name, partitions| AlterTopic { topic_name: name.0, partitions });
@@ -120,12 +126,12 @@ impl Admin {
                 for topic in &response.responses {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
                     each.extend(topic.partitions.iter().map(|partition| {
-                        let of = TopicPartition {
+                        let topic_partition = TopicPartition {
                             topic: name.clone(),
                             partition: PartitionIndex(partition.partition_index),
                         };
                         (
-                            of,
+                            topic_partition,
                             Error::check(
                                 partition.error_code,
                                 partition.error_message.as_deref(),

@@ -32,11 +32,15 @@ where
         }
     }
     let asking = by_leader.into_iter().map(|(leader, queries)| {
-        let partitions: Vec<_> = queries.iter().map(|(of, _)| of.clone()).collect();
+        let partitions: Vec<_> =
+            queries.iter().map(|(topic_partition, _)| topic_partition.clone()).collect();
         let response = send(leader, queries);
         async move {
             response.await.unwrap_or_else(|error| {
-                partitions.into_iter().map(|of| (of, Err(error.clone()))).collect()
+                partitions
+                    .into_iter()
+                    .map(|topic_partition| (topic_partition, Err(error.clone())))
+                    .collect()
             })
         }
     });
@@ -67,7 +71,8 @@ where
         if missing.is_empty() || !attempts.again().await {
             return Ok(responses);
         }
-        let mut topics: Vec<TopicName> = missing.keys().map(|of| of.topic.clone()).collect();
+        let mut topics: Vec<TopicName> =
+            missing.keys().map(|topic_partition| topic_partition.topic.clone()).collect();
         topics.dedup();
         let view = cluster.refresh(TopicSelection::Topics(topics)).await?;
         // Do not wait for topics that do not exist.

@@ -42,22 +42,33 @@ impl CoordinatorType {
 impl Cluster {
     /// Returns the coordinator of a group or transactional id, from the cache or the cluster.
     /// Retries temporary failures.
-    pub async fn coordinator_of(&self, of: CoordinatorType, id: &str) -> Result<NodeId, Error> {
-        if let Some(known) = self.shared.coordinators.lock().get(&(of, id.to_owned())) {
+    pub async fn coordinator_of(
+        &self,
+        coordinator_type: CoordinatorType,
+        id: &str,
+    ) -> Result<NodeId, Error> {
+        if let Some(known) = self.shared.coordinators.lock().get(&(coordinator_type, id.to_owned()))
+        {
             return Ok(*known);
         }
-        self.retrying(|| self.find_coordinator(of, id)).await
+        self.retrying(|| self.find_coordinator(coordinator_type, id)).await
     }
 
     /// Asks any broker for a coordinator, and caches it.
     #[boxed]
-    async fn find_coordinator(&self, of: CoordinatorType, id: &str) -> Result<NodeId, Error> {
+    async fn find_coordinator(
+        &self,
+        coordinator_type: CoordinatorType,
+        id: &str,
+    ) -> Result<NodeId, Error> {
         let connection = self.any().await?;
         let version = connection.versions().pick(ApiKey::FindCoordinator, connection.address())?;
-        let request = FindCoordinatorRequest::default().with_key_type(of.code());
+        let request = FindCoordinatorRequest::default().with_key_type(coordinator_type.code());
         let (code, message, node) = if version >= BATCHED {
             let response = connection.call(&request.with_coordinator_keys(vec![text(id)])).await?;
-            let missing = || Error::refused(of.doing(id), ErrorCode::CoordinatorNotAvailable, None);
+            let missing = || {
+                Error::refused(coordinator_type.doing(id), ErrorCode::CoordinatorNotAvailable, None)
+            };
             let found = response.coordinators.into_iter().find(|one| one.key.as_str() == id);
             let found = found.ok_or_else(missing)?;
             (found.error_code, found.error_message, NodeId(found.node_id.0))
@@ -65,12 +76,12 @@ impl Cluster {
             let response = connection.call(&request.with_key(text(id))).await?;
             (response.error_code, response.error_message, NodeId(response.node_id.0))
         };
-        Error::check(code, message.as_deref(), || of.doing(id))?;
+        Error::check(code, message.as_deref(), || coordinator_type.doing(id))?;
         // The client can only connect to brokers that are in its view.
         if !self.view().brokers.contains_key(&node) {
             self.refresh(TopicSelection::Brokers).await?;
         }
-        self.shared.coordinators.lock().insert((of, id.to_owned()), node);
+        self.shared.coordinators.lock().insert((coordinator_type, id.to_owned()), node);
         Ok(node)
     }
 
@@ -78,7 +89,7 @@ impl Cluster {
     /// if it has moved.
     pub(crate) async fn on_coordinator<T, F>(
         &self,
-        of: CoordinatorType,
+        coordinator_type: CoordinatorType,
         id: &str,
         send: impl Fn(NodeId, Connection) -> F,
     ) -> Result<T, Error>
@@ -86,14 +97,14 @@ impl Cluster {
         F: Future<Output = Result<T, Error>>,
     {
         self.retrying(|| async {
-            let coordinator = self.coordinator_of(of, id).await?;
+            let coordinator = self.coordinator_of(coordinator_type, id).await?;
             send(coordinator, self.node(coordinator, ConnectionType::Ordinary).await?).await
         })
         .await
     }
 
     /// Removes a coordinator from the cache, because it has moved or does not answer.
-    pub fn forget_coordinator(&self, of: CoordinatorType, id: &str) {
-        self.shared.coordinators.lock().remove(&(of, id.to_owned()));
+    pub fn forget_coordinator(&self, coordinator_type: CoordinatorType, id: &str) {
+        self.shared.coordinators.lock().remove(&(coordinator_type, id.to_owned()));
     }
 }

@@ -71,8 +71,8 @@ pub struct Partition {
 
 impl ClusterView {
     /// Returns a partition, if the view includes it.
-    pub fn partition(&self, of: &TopicPartition) -> Option<&Partition> {
-        self.topics.get(&of.topic)?.partition(of.partition)
+    pub fn partition(&self, topic_partition: &TopicPartition) -> Option<&Partition> {
+        self.topics.get(&topic_partition.topic)?.partition(topic_partition.partition)
     }
 
     /// Returns the id of a topic, or [`TopicId::ZERO`] if it is unknown.

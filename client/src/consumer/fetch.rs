@@ -94,10 +94,12 @@ impl Fetcher {
         let ready: BTreeSet<&TopicPartition> =
             self.completed.iter().map(|fetched| &fetched.partition).collect();
         // Paused partitions do not count, since their records may stay buffered for a long time.
-        let unpaused =
-            ready.iter().filter(|of| positions.get(of).is_some_and(|state| !state.paused));
-        let has_ready: BTreeSet<NodeId> =
-            unpaused.filter_map(|of| view.partition(of)?.leader).collect();
+        let unpaused = ready.iter().filter(|topic_partition| {
+            positions.get(topic_partition).is_some_and(|state| !state.paused)
+        });
+        let has_ready: BTreeSet<NodeId> = unpaused
+            .filter_map(|topic_partition| view.partition(topic_partition)?.leader)
+            .collect();
         let mut wanted: BTreeMap<NodeId, BTreeMap<TopicPartition, (Offset, LeaderEpoch)>> =
             BTreeMap::new();
         let mut leaderless = false;
@@ -134,7 +136,8 @@ impl Fetcher {
         view: &Arc<ClusterView>,
     ) {
         let request = self.request(partitions, view);
-        let by_id = partitions.keys().all(|of| view.topic_id(&of.topic) != TopicId::ZERO);
+        let by_id =
+            partitions.keys().all(|partition| view.topic_id(&partition.topic) != TopicId::ZERO);
         let limit = if by_id { i16::MAX } else { BY_NAME_MAX };
         let requested = partitions.clone();
         let cluster = self.cluster.clone();
@@ -153,15 +156,15 @@ impl Fetcher {
     ) -> FetchRequest {
         let bytes = |bytes: usize| i32::try_from(bytes).unwrap_or(i32::MAX);
         let mut topics: BTreeMap<&TopicName, Vec<FetchPartition>> = BTreeMap::new();
-        for (of, (offset, epoch)) in partitions {
+        for (topic_partition, (offset, epoch)) in partitions {
             let partition = FetchPartition::default()
-                .with_partition(of.partition.get())
+                .with_partition(topic_partition.partition.get())
                 .with_current_leader_epoch(epoch.get())
                 .with_fetch_offset(offset.get())
                 .with_last_fetched_epoch(-1)
                 .with_log_start_offset(-1)
                 .with_partition_max_bytes(bytes(self.options.partition_bytes_max));
-            topics.entry(&of.topic).or_default().push(partition);
+            topics.entry(&topic_partition.topic).or_default().push(partition);
         }
         let topics = topics.into_iter().map(|(name, partitions)| {
             FetchTopic::default()

@@ -41,8 +41,9 @@ impl Consumer {
         let cluster = self.cluster.clone();
         let group = self.group()?;
         let isolation = self.options.isolation;
-        let fetch =
-            |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
+        let fetch = |(_, batch): (_, Vec<_>)| async move {
+            committed(&cluster, &group, &batch, isolation).await
+        };
         let key = (self.identity.clone(), partitions.to_vec());
         self.pending.commits.resolve(key, fetch).await
     }

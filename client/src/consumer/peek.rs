@@ -44,12 +44,12 @@ impl Peek {
     #[boxed]
     pub async fn fetch(
         cluster: &Cluster,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         from: Offset,
         bytes_max: i32,
     ) -> Result<Self, Error> {
         let (data, throttle) =
-            fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted, WAIT).await?;
+            fetch(cluster, partition, from, bytes_max, Isolation::ReadCommitted, WAIT).await?;
         let aborted = data.aborted_transactions.iter().flatten().map(|aborted| Aborted {
             producer: ProducerId(aborted.producer_id.0),
             first: Offset(aborted.first_offset),
@@ -62,7 +62,8 @@ impl Peek {
         let throttle = if is_withheld { throttle.max(WAIT) } else { throttle };
         let last = batches(records.clone()).map_while(Result::ok).last();
         let end = last.map_or(from, |batch| batch.header().last_offset().next());
-        let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
+        let mut fetched =
+            CompletedFetch::new(partition.clone(), from, records, aborted.collect(), true);
         fetched.decompressed_bytes_max = Self::DECOMPRESSED_BYTES_MAX;
         fetched.headers_max = Self::HEADERS_MAX;
         Ok(Self { fetched, bytes, end, high_watermark: Offset(data.high_watermark), throttle })
@@ -74,17 +75,25 @@ impl Peek {
     #[boxed]
     pub async fn batch_header(
         cluster: &Cluster,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         at: Offset,
     ) -> Result<Option<BatchHeader>, Error> {
-        let (data, _) =
-            match fetch(cluster, of, at, 1, Isolation::ReadUncommitted, Duration::ZERO).await {
-                Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Ok(None),
-                fetched => fetched?,
-            };
+        let (data, _) = match fetch(
+            cluster,
+            partition,
+            at,
+            1,
+            Isolation::ReadUncommitted,
+            Duration::ZERO,
+        )
+        .await
+        {
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Ok(None),
+            fetched => fetched?,
+        };
         let records = data.records.unwrap_or_default();
         if records.is_empty() && at.get() < data.high_watermark {
-            let doing = format!("read offset {at} of {of}");
+            let doing = format!("read offset {at} of {partition}");
             let why = "a quota or the object store delays it";
             return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(why)));
         }
@@ -145,17 +154,17 @@ impl Iterator for Peek {
 
 async fn fetch(
     cluster: &Cluster,
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     from: Offset,
     bytes_max: i32,
     isolation: Isolation,
     wait: Duration,
 ) -> Result<(PartitionData, Duration), Error> {
     let partition = FetchPartition::default()
-        .with_partition(of.partition.get())
+        .with_partition(topic_partition.partition.get())
         .with_fetch_offset(from.get())
         .with_partition_max_bytes(bytes_max);
-    let topics = by_topic([(of, partition)].into_iter(), |name, partitions| {
+    let topics = by_topic([(topic_partition, partition)].into_iter(), |name, partitions| {
         FetchTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = FetchRequest::default()
@@ -165,11 +174,12 @@ async fn fetch(
         .with_max_bytes(bytes_max)
         .with_isolation_level(isolation.code())
         .with_topics(topics);
-    let connection = cluster.node(cluster.leader_of(of).await?, ConnectionType::Fetch).await?;
+    let connection =
+        cluster.node(cluster.leader_of(topic_partition).await?, ConnectionType::Fetch).await?;
     let version =
         connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
     let response = connection.send(&request, version, wait).await?.await?;
-    let doing = || format!("read records of {of}");
+    let doing = || format!("read records of {topic_partition}");
     Error::check(response.error_code, None, doing)?;
     let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
     let data = partitions.next().unwrap_or_default();

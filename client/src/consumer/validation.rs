@@ -46,9 +46,9 @@ impl PartitionState {
 impl Positions {
     /// Returns the positions that must be validated against the partition leaders in this view.
     fn unvalidated(&self, view: &ClusterView) -> BTreeMap<TopicPartition, ReadEpoch> {
-        let to_validate = |(of, state): (&TopicPartition, &PartitionState)| {
-            let known = view.partition(of).filter(|known| known.leader.is_some())?;
-            Some((of.clone(), state.to_validate(known.leader_epoch)?))
+        let to_validate = |(partition, state): (&TopicPartition, &PartitionState)| {
+            let known = view.partition(partition).filter(|known| known.leader.is_some())?;
+            Some((partition.clone(), state.to_validate(known.leader_epoch)?))
         };
         self.iter().filter_map(to_validate).collect()
     }
@@ -57,31 +57,31 @@ impl Positions {
     /// that has no such epoch has an unrelated log, so the reset policy applies.
     fn apply_epoch_end(
         &mut self,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         end: Option<EpochEnd>,
         reset: Option<OffsetAt>,
     ) -> Result<(), Error> {
-        let Some(offset) = self.offset(of) else { return Ok(()) };
+        let Some(offset) = self.offset(topic_partition) else { return Ok(()) };
         match end {
             Some(EpochEnd { epoch, end }) if end < offset => {
-                tracing::warn!(partition = %of, %offset, %end, "the log was truncated after it was read; the position moves back to where the logs diverge");
-                self.set_position(of, Position::At { offset: end, epoch });
+                tracing::warn!(partition = %topic_partition, %offset, %end, "the log was truncated after it was read; the position moves back to where the logs diverge");
+                self.set_position(topic_partition, Position::At { offset: end, epoch });
             }
             Some(_) => {}
             None => {
-                let reset = reset.ok_or_else(|| unknown(of))?;
-                tracing::warn!(partition = %of, %offset, "the log does not contain the last epoch that was read; the offset is reset");
-                self.set_position(of, Position::Resetting(reset));
+                let reset = reset.ok_or_else(|| unknown(topic_partition))?;
+                tracing::warn!(partition = %topic_partition, %offset, "the log does not contain the last epoch that was read; the offset is reset");
+                self.set_position(topic_partition, Position::Resetting(reset));
             }
         }
         Ok(())
     }
 }
 
-fn unknown(of: &TopicPartition) -> Error {
+fn unknown(partition: &TopicPartition) -> Error {
     let message = "the leader does not know the epoch of the last record that was read";
     let code = ErrorCode::OffsetOutOfRange;
-    Error::refused(format!("continue reading {of}"), code, Some(message))
+    Error::refused(format!("continue reading {partition}"), code, Some(message))
 }
 
 impl Consumer {
@@ -95,10 +95,10 @@ impl Consumer {
         let cluster = self.cluster.clone();
         let fetch = |wanted| async move { Ok(offsets::epoch_ends(&cluster, &wanted).await) };
         let ends = self.pending.epochs.resolve(unvalidated.clone(), fetch).await?;
-        for (of, end) in ends {
-            let Some(request) = unvalidated.get(&of) else { continue };
+        for (partition, end) in ends {
+            let Some(request) = unvalidated.get(&partition) else { continue };
             match end {
-                Ok(end) => self.positions.apply_epoch_end(&of, end, self.options.reset)?,
+                Ok(end) => self.positions.apply_epoch_end(&partition, end, self.options.reset)?,
                 // Brokers before Kafka 2.3 do not support OffsetForLeaderEpoch requests from
                 // clients.
                 Err(Error::Unsupported { .. }) => {}
@@ -108,7 +108,7 @@ impl Consumer {
                 }
                 Err(error) => return Err(error),
             }
-            self.positions.validated(&of, request.leader);
+            self.positions.validated(&partition, request.leader);
         }
         Ok(())
     }
@@ -124,42 +124,47 @@ mod tests {
     /// 109 and epoch 3.
     fn reader() -> (TopicPartition, Positions) {
         let topic = TopicName::new("t").expect("a valid name");
-        let of = TopicPartition { topic, partition: PartitionIndex(0) };
+        let partition = TopicPartition { topic, partition: PartitionIndex(0) };
         let mut positions = Positions::default();
-        positions.add(of.clone());
-        positions.set_position(&of, Position::At { offset: Offset(110), epoch: LeaderEpoch(3) });
-        (of, positions)
+        positions.add(partition.clone());
+        positions
+            .set_position(&partition, Position::At { offset: Offset(110), epoch: LeaderEpoch(3) });
+        (partition, positions)
     }
 
-    fn needs_validation(positions: &Positions, of: &TopicPartition, leader: i32) -> bool {
-        positions.get(of).and_then(|state| state.to_validate(LeaderEpoch(leader))).is_some()
+    fn needs_validation(positions: &Positions, partition: &TopicPartition, leader: i32) -> bool {
+        positions.get(partition).and_then(|state| state.to_validate(LeaderEpoch(leader))).is_some()
     }
 
     #[test]
     fn each_new_leader_validates_the_position_once() {
-        let (of, mut positions) = reader();
-        assert!(!needs_validation(&positions, &of, 3), "its own epoch needs no validation");
-        assert!(needs_validation(&positions, &of, 5));
-        positions.validated(&of, LeaderEpoch(5));
-        positions.advance(&of, Offset(111), LeaderEpoch(3));
-        assert!(!needs_validation(&positions, &of, 5), "it has confirmed the position");
-        assert!(needs_validation(&positions, &of, 6));
-        positions.validated(&of, LeaderEpoch(4));
+        let (partition, mut positions) = reader();
+        assert!(!needs_validation(&positions, &partition, 3), "its own epoch needs no validation");
+        assert!(needs_validation(&positions, &partition, 5));
+        positions.validated(&partition, LeaderEpoch(5));
+        positions.advance(&partition, Offset(111), LeaderEpoch(3));
+        assert!(!needs_validation(&positions, &partition, 5), "it has confirmed the position");
+        assert!(needs_validation(&positions, &partition, 6));
+        positions.validated(&partition, LeaderEpoch(4));
         assert!(
-            needs_validation(&positions, &of, 5),
+            needs_validation(&positions, &partition, 5),
             "the last records were fetched from an earlier leader"
         );
-        positions.set_position(&of, Position::At { offset: Offset(7), epoch: LeaderEpoch::NONE });
-        assert!(!needs_validation(&positions, &of, 6), "no record was read before this position");
+        positions
+            .set_position(&partition, Position::At { offset: Offset(7), epoch: LeaderEpoch::NONE });
+        assert!(
+            !needs_validation(&positions, &partition, 6),
+            "no record was read before this position"
+        );
     }
 
     /// Regression: a former leader with a hung disk reset a committed offset, and a transactional
     /// copier copied its records again.
     #[test]
     fn an_outdated_leader_resets_the_position_only_if_no_other_appears() {
-        let (of, mut positions) = reader();
+        let (partition, mut positions) = reader();
         let now = Instant::now();
-        let state = positions.get_mut(&of).expect("it is assigned");
+        let state = positions.get_mut(&partition).expect("it is assigned");
         assert!(
             !state.ignores_out_of_range(LeaderEpoch(3), now)
                 && !state.ignores_out_of_range(LeaderEpoch::NONE, now)
@@ -174,17 +179,19 @@ mod tests {
         for (response, resumes_at) in
             [(end(3, 100), 100), (end(2, 90), 90), (end(3, 110), 110), (end(3, 500), 110)]
         {
-            let (of, mut positions) = reader();
-            positions.apply_epoch_end(&of, response, None).expect("the epoch is known");
-            assert_eq!(positions.offset(&of), Some(Offset(resumes_at)), "{response:?}");
+            let (partition, mut positions) = reader();
+            positions.apply_epoch_end(&partition, response, None).expect("the epoch is known");
+            assert_eq!(positions.offset(&partition), Some(Offset(resumes_at)), "{response:?}");
         }
     }
 
     #[test]
     fn an_unknown_epoch_resets_the_offset_or_is_an_error() {
-        let (of, mut positions) = reader();
-        assert!(positions.apply_epoch_end(&of, None, None).is_err());
-        positions.apply_epoch_end(&of, None, Some(OffsetAt::Start)).expect("a policy is set");
-        assert_eq!(positions.resetting().get(&of), Some(&OffsetAt::Start));
+        let (partition, mut positions) = reader();
+        assert!(positions.apply_epoch_end(&partition, None, None).is_err());
+        positions
+            .apply_epoch_end(&partition, None, Some(OffsetAt::Start))
+            .expect("a policy is set");
+        assert_eq!(positions.resetting().get(&partition), Some(&OffsetAt::Start));
     }
 }

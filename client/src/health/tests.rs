@@ -100,8 +100,8 @@ fn coordinating(backlogs: impl IntoIterator<Item = Backlog>) -> Vec<Pipelines> {
 #[test]
 fn only_a_refusal_that_lasts_is_a_problem() {
     use ErrorCode::*;
-    let of = |code, timing| vec![refusing(refusal(code, timing))];
-    let login = |timing| of(SaslAuthenticationFailed, timing);
+    let reports_with = |code, timing| vec![refusing(refusal(code, timing))];
+    let login = |timing| reports_with(SaslAuthenticationFailed, timing);
     let persistent = every(1, 40, 0);
     let mut unidentified = refusal(SaslAuthenticationFailed, persistent);
     unidentified.client.principal.clear();
@@ -127,8 +127,16 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         ("an unknown user", vec![refusing(unidentified)], &[(Warning, RefusedLogin)]),
         ("a guess at the administrator", vec![refusing(admin)], &[(Warning, RefusedLogin)]),
         ("two brokers", [login(persistent), login(persistent)].concat(), &[(Error, RefusedLogin)]),
-        ("a missing ACL", of(TopicAuthorizationFailed, persistent), &[(Error, RefusedAccess)]),
-        ("writes to no topic", of(UnknownTopicOrPartition, persistent), &[(Error, RefusedTopic)]),
+        (
+            "a missing ACL",
+            reports_with(TopicAuthorizationFailed, persistent),
+            &[(Error, RefusedAccess)],
+        ),
+        (
+            "writes to no topic",
+            reports_with(UnknownTopicOrPartition, persistent),
+            &[(Error, RefusedTopic)],
+        ),
         (
             "a mistyped topic",
             asking(UnknownTopicOrPartition, persistent),
@@ -136,7 +144,7 @@ fn only_a_refusal_that_lasts_is_a_problem() {
         ),
         ("an invalid name", asking(InvalidTopicException, persistent), &[(Warning, RefusedTopic)]),
         ("a topic that is created late", asking(UnknownTopicOrPartition, every(1, 20, 0)), &[]),
-        ("large records", of(MessageTooLarge, persistent), &[(Error, RefusedRecords)]),
+        ("large records", reports_with(MessageTooLarge, persistent), &[(Error, RefusedRecords)]),
     ];
     check(cases);
 }
@@ -190,7 +198,7 @@ fn refused_records_have_their_real_cause() {
 
 #[test]
 fn only_a_steady_writer_that_stops_is_silent() {
-    let of = |hosts: &[EventTiming]| vec![report_of_writes(writes(hosts))];
+    let reports_with = |hosts: &[EventTiming]| vec![report_of_writes(writes(hosts))];
     let stopped = every(1, HOUR, 70);
     let running = every(1, HOUR, 0);
     let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
@@ -198,19 +206,27 @@ fn only_a_steady_writer_that_stops_is_silent() {
     let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));
     let cases: [Case; 16] = [
         ("no traffic", vec![Pipelines::default()], &[]),
-        ("a writer that runs", of(&[running]), &[]),
-        ("a writer that stops", of(&[stopped]), &[(Warning, SilentTopic)]),
-        ("one record", of(&[every(1, 0, 70)]), &[]),
-        ("records written by hand", of(&[every(30, 900, 200)]), &[]),
-        ("a short load", of(&[every(1, 30, 70)]), &[]),
-        ("a longer load is forgotten", of(&[every(1, 60, 601)]), &[]),
-        ("every silence is forgotten", of(&[every(1, 99 * HOUR, 25 * HOUR)]), &[]),
-        ("a slow writer pauses", of(&[every(300, 24 * HOUR, 800)]), &[]),
-        ("a slow writer stops", of(&[every(300, 24 * HOUR, 901)]), &[(Warning, SilentTopic)]),
-        ("one host stops", of(&[stopped, running]), &[(Warning, SilentClient)]),
-        ("a new address replaces it", of(&[stopped, every(1, 65, 0)]), &[]),
+        ("a writer that runs", reports_with(&[running]), &[]),
+        ("a writer that stops", reports_with(&[stopped]), &[(Warning, SilentTopic)]),
+        ("one record", reports_with(&[every(1, 0, 70)]), &[]),
+        ("records written by hand", reports_with(&[every(30, 900, 200)]), &[]),
+        ("a short load", reports_with(&[every(1, 30, 70)]), &[]),
+        ("a longer load is forgotten", reports_with(&[every(1, 60, 601)]), &[]),
+        ("every silence is forgotten", reports_with(&[every(1, 99 * HOUR, 25 * HOUR)]), &[]),
+        ("a slow writer pauses", reports_with(&[every(300, 24 * HOUR, 800)]), &[]),
+        (
+            "a slow writer stops",
+            reports_with(&[every(300, 24 * HOUR, 901)]),
+            &[(Warning, SilentTopic)],
+        ),
+        ("one host stops", reports_with(&[stopped, running]), &[(Warning, SilentClient)]),
+        ("a new address replaces it", reports_with(&[stopped, every(1, 65, 0)]), &[]),
         ("a broker has not seen all hosts", vec![report_of_writes(untracked)], &[]),
-        ("the writes have moved", [of(&[stopped]), of(&[every(1, 3, 0)])].concat(), &[]),
+        (
+            "the writes have moved",
+            [reports_with(&[stopped]), reports_with(&[every(1, 3, 0)])].concat(),
+            &[],
+        ),
         ("a leader has just changed", vec![report_of_writes(failed_over)], &[]),
         (
             "a refusal explains it",
@@ -241,46 +257,50 @@ fn the_position_of_a_replay_is_named_once_and_not_for_deletion() {
 
 #[test]
 fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
-    let of = |backlog| coordinating([backlog]);
+    let reports_with = |backlog| coordinating([backlog]);
     let reading = || Backlog { stalled_ms: 0, ..stuck() };
     let new = || Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };
     let stopped = || Backlog { members: 0, ..stuck() };
-    let lost = |seconds: i64, of| Backlog { lost_ms: Some(seconds * 1000), ..of };
+    let lost = |seconds: i64, backlog| Backlog { lost_ms: Some(seconds * 1000), ..backlog };
     let in_gap = || Backlog { is_in_gap: true, ..lost(2 * HOUR, stopped()) };
     let moved = || Backlog { is_unassigned: true, ..stuck() };
     let cases: [Case; 16] = [
-        ("a group that reads", of(reading()), &[]),
-        ("a stuck group", of(stuck()), &[(Warning, StuckGroup)]),
+        ("a group that reads", reports_with(reading()), &[]),
+        ("a stuck group", reports_with(stuck()), &[(Warning, StuckGroup)]),
         ("a group is named once", coordinating([stuck(), new()]), &[(Warning, NeverCommitted)]),
-        ("a hang before the first commit", of(new()), &[(Warning, NeverCommitted)]),
+        ("a hang before the first commit", reports_with(new()), &[(Warning, NeverCommitted)]),
         (
             "Kafka's console consumer",
-            of(Backlog { group: "console-consumer-7".into(), ..new() }),
+            reports_with(Backlog { group: "console-consumer-7".into(), ..new() }),
             &[],
         ),
-        ("a group that has changed its topic", of(moved()), &[(Warning, UnreadTopic)]),
+        ("a group that has changed its topic", reports_with(moved()), &[(Warning, UnreadTopic)]),
         ("and hangs in the new one", coordinating([moved(), stuck()]), &[(Warning, StuckGroup)]),
-        ("a stopped group", of(stopped()), &[(Warning, StoppedGroup)]),
+        ("a stopped group", reports_with(stopped()), &[(Warning, StoppedGroup)]),
         (
             "an experiment",
-            of(Backlog { is_short_lived: true, ..stopped() }),
+            reports_with(Backlog { is_short_lived: true, ..stopped() }),
             &[(Notice, StoppedGroup)],
         ),
-        ("a loss", of(in_gap()), &[(Error, DeletedUnread)]),
+        ("a loss", reports_with(in_gap()), &[(Error, DeletedUnread)]),
         (
             "a loss of all records",
-            of(Backlog { age_ms: None, ..in_gap() }),
+            reports_with(Backlog { age_ms: None, ..in_gap() }),
             &[(Error, DeletedUnread)],
         ),
         (
             "the loss of an experiment",
-            of(Backlog { is_short_lived: true, ..in_gap() }),
+            reports_with(Backlog { is_short_lived: true, ..in_gap() }),
             &[(Warning, DeletedUnread)],
         ),
-        ("an abandoned group", of(Backlog { idle_ms: 25 * HOUR * 1000, ..in_gap() }), &[]),
-        ("a reader that is too slow", of(lost(10, reading())), &[(Error, DeletedUnread)]),
-        ("a repaired loss", of(lost(61, reading())), &[(Notice, DeletedUnread)]),
-        ("an old loss", of(lost(2 * HOUR, reading())), &[]),
+        (
+            "an abandoned group",
+            reports_with(Backlog { idle_ms: 25 * HOUR * 1000, ..in_gap() }),
+            &[],
+        ),
+        ("a reader that is too slow", reports_with(lost(10, reading())), &[(Error, DeletedUnread)]),
+        ("a repaired loss", reports_with(lost(61, reading())), &[(Notice, DeletedUnread)]),
+        ("an old loss", reports_with(lost(2 * HOUR, reading())), &[]),
     ];
     check(cases);
 }
@@ -337,11 +357,11 @@ fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
 #[test]
 fn only_refusals_with_the_same_error_are_merged() {
     use ErrorCode::{InvalidTimestamp, KafkaStorageError};
-    let of = |(host, code): (usize, ErrorCode)| {
+    let reports_with = |(host, code): (usize, ErrorCode)| {
         refusing(Refusal { client: client(host), ..refusal(code, every(1, 40, 0)) })
     };
     let codes = [InvalidTimestamp, KafkaStorageError, InvalidTimestamp];
-    let findings = read(codes.into_iter().enumerate().map(of).collect());
+    let findings = read(codes.into_iter().enumerate().map(reports_with).collect());
     assert_eq!(findings.len(), 2, "{findings:#?}");
     assert!(findings[0].starts_with("2 clients") && findings[0].contains("INVALID_TIMESTAMP"));
     assert!(findings[1].contains("full and failed disks"), "{findings:#?}");

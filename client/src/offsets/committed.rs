@@ -70,8 +70,9 @@ pub(crate) async fn fetch_timed(
     let times = topics.flat_map(|topic| {
         topic.partitions.iter().filter_map(|one| {
             let topic = TopicName::new(&topic.name).ok()?;
-            let of = TopicPartition { topic, partition: PartitionIndex(one.partition_index) };
-            Some((of, commit_time::of(&one.unknown_tagged_fields)?))
+            let partition =
+                TopicPartition { topic, partition: PartitionIndex(one.partition_index) };
+            Some((partition, commit_time::of(&one.unknown_tagged_fields)?))
         })
     });
     Ok((from_wire(group, &response)?, times.collect()))
@@ -87,11 +88,14 @@ pub(crate) async fn fetch_some(
     isolation: Isolation,
 ) -> Result<Committed, Error> {
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    for of in partitions {
-        topics.entry(&of.topic).or_default().push(of.partition.get());
+    for topic_partition in partitions {
+        topics.entry(&topic_partition.topic).or_default().push(topic_partition.partition.get());
     }
     let all = fetch(connection, group, Some(topics), isolation).await?;
-    Ok(all.into_iter().filter_map(|(of, committed)| Some((of, committed?))).collect())
+    Ok(all
+        .into_iter()
+        .filter_map(|(topic_partition, committed)| Some((topic_partition, committed?)))
+        .collect())
 }
 
 async fn fetch(
@@ -146,12 +150,12 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
     let mut add = |topic: &str, index, code, offset, epoch, metadata: Option<&StrBytes>| {
         Error::check(code, None, doing)?;
         let Ok(topic) = TopicName::new(topic) else { return Ok(()) };
-        let of = TopicPartition { topic, partition: PartitionIndex(index) };
+        let partition = TopicPartition { topic, partition: PartitionIndex(index) };
         let metadata = metadata.map(ToString::to_string).unwrap_or_default();
         let offset = Offset(offset);
         let leader_epoch = LeaderEpoch(epoch);
         let found = CommittedOffset { offset, leader_epoch, metadata };
-        committed.insert(of, Some(found).filter(|found| found.offset >= Offset::ZERO));
+        committed.insert(partition, Some(found).filter(|found| found.offset >= Offset::ZERO));
         Ok::<(), Error>(())
     };
     for topic in &response.topics {
@@ -183,13 +187,13 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
 
 /// Converts offsets for an OffsetCommit request.
 pub(crate) fn to_commit(offsets: &Committed) -> Vec<OffsetCommitRequestTopic> {
-    let partitions = offsets.iter().map(|(of, committed)| {
+    let partitions = offsets.iter().map(|(topic_partition, committed)| {
         let partition = OffsetCommitRequestPartition::default()
-            .with_partition_index(of.partition.get())
+            .with_partition_index(topic_partition.partition.get())
             .with_committed_offset(committed.offset.get())
             .with_committed_leader_epoch(committed.leader_epoch.get())
             .with_committed_metadata(Some(text(&committed.metadata)));
-        (of, partition)
+        (topic_partition, partition)
     });
     by_topic(partitions, |name, partitions| {
         OffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)

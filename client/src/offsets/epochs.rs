@@ -57,12 +57,12 @@ async fn fetch_epoch_ends(
     leader: NodeId,
     wanted: Vec<(TopicPartition, ReadEpoch)>,
 ) -> Result<EpochEnds, Error> {
-    let partitions = wanted.iter().map(|(of, epoch)| {
+    let partitions = wanted.iter().map(|(topic_partition, epoch)| {
         let partition = OffsetForLeaderPartition::default()
-            .with_partition(of.partition.get())
+            .with_partition(topic_partition.partition.get())
             .with_current_leader_epoch(epoch.leader.get())
             .with_leader_epoch(epoch.read.get());
-        (of, partition)
+        (topic_partition, partition)
     });
     let topics = by_topic(partitions, |name, partitions| {
         OffsetForLeaderTopic::default().with_topic(name).with_partitions(partitions)
@@ -74,11 +74,11 @@ async fn fetch_epoch_ends(
         let name = TopicName::new(&topic.topic).ok();
         topic.partitions.iter().filter_map(move |response| {
             let partition = PartitionIndex(response.partition);
-            let of = TopicPartition { topic: name.clone()?, partition };
-            let doing = || format!("find the end offset of an epoch of {of}");
+            let topic_partition = TopicPartition { topic: name.clone()?, partition };
+            let doing = || format!("find the end offset of an epoch of {topic_partition}");
             let checked = Error::check(response.error_code, None, doing);
             let end = EpochEnd::from_wire(response.leader_epoch, response.end_offset);
-            Some((of.clone(), checked.map(|()| end)))
+            Some((topic_partition.clone(), checked.map(|()| end)))
         })
     });
     Ok(each.collect())

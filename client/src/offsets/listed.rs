@@ -71,13 +71,14 @@ async fn fetch_offsets(
     isolation: Isolation,
 ) -> Result<PartitionResults<ListedOffset>, Error> {
     let view = cluster.view();
-    let partitions = wanted.iter().map(|(of, at)| {
-        let epoch = view.partition(of).map_or(LeaderEpoch::NONE, |known| known.leader_epoch);
+    let partitions = wanted.iter().map(|(topic_partition, at)| {
+        let epoch =
+            view.partition(topic_partition).map_or(LeaderEpoch::NONE, |known| known.leader_epoch);
         let partition = ListOffsetsPartition::default()
-            .with_partition_index(of.partition.get())
+            .with_partition_index(topic_partition.partition.get())
             .with_current_leader_epoch(epoch.get())
             .with_timestamp(at.to_wire());
-        (of, partition)
+        (topic_partition, partition)
     });
     let topics = by_topic(partitions, |name, partitions| {
         ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
@@ -92,19 +93,19 @@ async fn fetch_offsets(
         let name = TopicName::new(&topic.name).ok();
         topic.partitions.iter().filter_map(move |partition| {
             let index = PartitionIndex(partition.partition_index);
-            let of = TopicPartition { topic: name.clone()?, partition: index };
-            let result = listed(&of, partition);
-            Some((of, result))
+            let topic_partition = TopicPartition { topic: name.clone()?, partition: index };
+            let result = listed(&topic_partition, partition);
+            Some((topic_partition, result))
         })
     });
     Ok(each.collect())
 }
 
 fn listed(
-    of: &TopicPartition,
+    partition: &TopicPartition,
     response: &ListOffsetsPartitionResponse,
 ) -> Result<ListedOffset, Error> {
-    Error::check(response.error_code, None, || format!("find an offset of {of}"))?;
+    Error::check(response.error_code, None, || format!("find an offset of {partition}"))?;
     let known = |number: i64| Some(number).filter(|number| *number >= 0);
     Ok(ListedOffset {
         offset: known(response.offset).map(Offset),

@@ -84,7 +84,7 @@ proptest! {
             text.push_str(&format!("{between}{line_end}{key}{separator}{value}{line_end}"));
         }
         let read = parse(&text).expect("well formed");
-        let read: Vec<_> = read.into_iter().map(|of| (of.key, of.value)).collect();
+        let read: Vec<_> = read.into_iter().map(|property| (property.key, property.value)).collect();
         let meant: Vec<_> = pairs.iter().map(|(key, value)| (plain(key), plain(value))).collect();
         prop_assert_eq!(read, meant);
     }
@@ -94,9 +94,9 @@ proptest! {
         let text = decode(&bytes);
         let lines = text.split(['\n', '\r']).count();
         if let Ok(properties) = parse(&text) {
-            prop_assert!(properties.iter().all(|of| (1..=lines).contains(&of.line)));
+            prop_assert!(properties.iter().all(|property| (1..=lines).contains(&property.line)));
             let kept = Properties::parse(&bytes).expect("the same text");
-            prop_assert!(properties.iter().all(|of| kept.get(&of.key).is_some()));
+            prop_assert!(properties.iter().all(|property| kept.get(&property.key).is_some()));
         }
     }
 }

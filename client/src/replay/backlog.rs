@@ -55,9 +55,9 @@ impl Backlog {
         let partitions = Vec::from_iter(partitions);
         let starts = list(admin, &partitions, OffsetAt::Start).await?;
         let ends = list(admin, &partitions, OffsetAt::End).await?;
-        let range = |(of, start): (TopicPartition, Offset)| {
-            let end = ends.get(&of).map_or(start, |end| start.max(*end));
-            (of, start..end)
+        let range = |(partition, start): (TopicPartition, Offset)| {
+            let end = ends.get(&partition).map_or(start, |end| start.max(*end));
+            (partition, start..end)
         };
         let id = view.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id);
         Ok(Self { topic: topic.clone(), id, unread: starts.into_iter().map(range).collect() })
@@ -85,33 +85,34 @@ impl Backlog {
     ) -> Result<i64, Error> {
         let partitions = Vec::from_iter(self.unread.keys().cloned());
         let mut deleted = 0;
-        for (of, stored) in position::load(admin, group, self.id, &partitions, waits).await? {
-            self.advance(&of, stored.offset);
+        for (partition, stored) in position::load(admin, group, self.id, &partitions, waits).await?
+        {
+            self.advance(&partition, stored.offset);
             deleted += self
                 .unread
-                .get(&of)
+                .get(&partition)
                 .map_or(0, |range| range.start.get() - stored.offset.get())
                 .max(0);
         }
         Ok(deleted)
     }
 
-    pub(super) fn advance(&mut self, of: &TopicPartition, to: Offset) {
-        if let Some(offsets) = self.unread.get_mut(of) {
+    pub(super) fn advance(&mut self, partition: &TopicPartition, to: Offset) {
+        if let Some(offsets) = self.unread.get_mut(partition) {
             offsets.start = to.clamp(offsets.start, offsets.end);
         }
     }
 
     /// Returns the first partition that has unread offsets.
     pub(super) fn next(&self) -> Option<(TopicPartition, Range<Offset>)> {
-        let (of, offsets) = self.unread.iter().find(|(_, offsets)| !offsets.is_empty())?;
-        Some((of.clone(), offsets.clone()))
+        let (partition, offsets) = self.unread.iter().find(|(_, offsets)| !offsets.is_empty())?;
+        Some((partition.clone(), offsets.clone()))
     }
 
     pub(super) fn position(&self) -> Committed {
         self.unread
             .iter()
-            .map(|(of, range)| (of.clone(), position::at(self.id, range.start)))
+            .map(|(partition, range)| (partition.clone(), position::at(self.id, range.start)))
             .collect()
     }
 }
@@ -121,7 +122,9 @@ async fn list(
     partitions: &[TopicPartition],
     at: OffsetAt,
 ) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
-    let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+    let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
     let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?.into_iter();
-    listed.map(|(of, listed)| Ok((of, listed?.offset.unwrap_or(Offset::ZERO)))).collect()
+    listed
+        .map(|(partition, listed)| Ok((partition, listed?.offset.unwrap_or(Offset::ZERO))))
+        .collect()
 }

@@ -57,11 +57,16 @@ struct Target {
 
 impl ReplayBatch {
     /// Returns the dead letters that cannot be replayed.
-    pub(super) fn failures(&self, of: &TopicPartition) -> impl Iterator<Item = FailedDeadLetter> {
+    pub(super) fn failures(
+        &self,
+        partition: &TopicPartition,
+    ) -> impl Iterator<Item = FailedDeadLetter> {
         self.entries.iter().filter_map(|(offset, entry)| match entry {
-            Entry::Failed(why) => {
-                Some(FailedDeadLetter { partition: of.clone(), offset: *offset, why: why.clone() })
-            }
+            Entry::Failed(why) => Some(FailedDeadLetter {
+                partition: partition.clone(),
+                offset: *offset,
+                why: why.clone(),
+            }),
             Entry::Job(_) | Entry::Foreign => None,
         })
     }
@@ -94,7 +99,7 @@ impl<'a> Source<'a> {
     /// limits of the replay.
     pub(super) async fn read(
         &mut self,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         offsets: Range<Offset>,
         limit: BatchSize,
         before: &Report,
@@ -108,7 +113,7 @@ impl<'a> Source<'a> {
             && !limit.is_reached_by(bytes)
             && !self.plan.is_over(replayed, failures)
         {
-            let (entry, next) = match self.step(of, batch.next..offsets.end).await {
+            let (entry, next) = match self.step(partition, batch.next..offsets.end).await {
                 Ok(step) => step,
                 // Commit the entries so far. The next batch begins with this offset, and reports
                 // the error.
@@ -132,10 +137,10 @@ impl<'a> Source<'a> {
     /// Reads at most one record, and returns the offset after it.
     async fn step(
         &mut self,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         offsets: Range<Offset>,
     ) -> Result<(Option<(Offset, Entry)>, Offset), Error> {
-        match self.dead_letters.read(of, offsets.start).await? {
+        match self.dead_letters.read(partition, offsets.start).await? {
             Read::Record(record) if record.offset < offsets.end => {
                 let offset = record.offset;
                 Ok((Some((offset, self.entry(record).await?)), offset.next()))
@@ -143,7 +148,7 @@ impl<'a> Source<'a> {
             Read::Record(_) => Ok((None, offsets.end)),
             Read::Gap(next) => Ok((None, next)),
             Read::Absent => Err(Error::Invalid(format!(
-                "offset {} of {of} was deleted during the replay: repeat it",
+                "offset {} of {partition} was deleted during the replay: repeat it",
                 offsets.start
             ))),
         }

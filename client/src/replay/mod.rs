@@ -169,17 +169,17 @@ impl Run<'_> {
             self.report.is_position_stored = true;
         }
         let mut size = BatchSize::FIRST;
-        while let Some((of, offsets)) = self.backlog.next()
+        while let Some((partition, offsets)) = self.backlog.next()
             && !self.is_over()
         {
-            let batch = self.source.read(&of, offsets, size, self.report).await?;
-            self.announce_failures(&of, &batch)?;
+            let batch = self.source.read(&partition, offsets, size, self.report).await?;
+            self.announce_failures(&partition, &batch)?;
             let began = Instant::now();
-            let committed = self.commit(&of, &batch).await;
+            let committed = self.commit(&partition, &batch).await;
             size = BatchSize::after(batch.bytes(), began.elapsed());
             match committed {
-                Ok(()) => self.report.add(&of, batch),
-                Err(error) if is_refusal(&error) => self.commit_singly(&of, batch).await?,
+                Ok(()) => self.report.add(&partition, batch),
+                Err(error) if is_refusal(&error) => self.commit_singly(&partition, batch).await?,
                 Err(error) => return Err(error),
             }
         }
@@ -201,7 +201,7 @@ impl Run<'_> {
     /// Commits each entry in its own transaction, to find the jobs that their topics refuse.
     async fn commit_singly(
         &mut self,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         batch: ReplayBatch,
     ) -> Result<(), Error> {
         for (offset, entry) in batch.entries {
@@ -209,28 +209,32 @@ impl Run<'_> {
                 break;
             }
             let mut single = ReplayBatch { entries: vec![(offset, entry)], next: offset.next() };
-            match self.commit(of, &single).await {
+            match self.commit(partition, &single).await {
                 Err(error) if is_refusal(&error) => {
                     single.entries = vec![(offset, Entry::Failed(error.to_string()))];
-                    self.announce_failures(of, &single)?;
-                    self.commit(of, &single).await?;
+                    self.announce_failures(partition, &single)?;
+                    self.commit(partition, &single).await?;
                 }
                 committed => committed?,
             }
-            self.report.add(of, single);
+            self.report.add(partition, single);
         }
         Ok(())
     }
 
-    async fn commit(&mut self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
+    async fn commit(
+        &mut self,
+        partition: &TopicPartition,
+        batch: &ReplayBatch,
+    ) -> Result<(), Error> {
         let mut after = self.backlog.clone();
         // Unless failures are skipped, the position stops at the first one, so that the next
         // replay tries it again.
-        let position = match batch.failures(of).next() {
+        let position = match batch.failures(partition).next() {
             Some(failure) if !self.plan.skips_failures => failure.offset,
             _ => batch.next,
         };
-        after.advance(of, position);
+        after.advance(partition, position);
         if let Some(writer) = &self.writer {
             let jobs = Vec::from_iter(batch.jobs().cloned());
             writer.commit(jobs, &after).await?;
@@ -240,8 +244,12 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn announce_failures(&self, of: &TopicPartition, batch: &ReplayBatch) -> Result<(), Error> {
-        for failure in batch.failures(of) {
+    fn announce_failures(
+        &self,
+        partition: &TopicPartition,
+        batch: &ReplayBatch,
+    ) -> Result<(), Error> {
+        for failure in batch.failures(partition) {
             (self.plan.announce)(&failure).map_err(|error| {
                 Error::Invalid(format!("cannot report a failed dead letter: {error}"))
             })?;

@@ -63,19 +63,19 @@ pub(super) async fn load(
     position.extend(current.clone());
     let exact = shell_word(&exact);
     let copy = shell_word(&copy);
-    for (of, CommittedOffset { offset, metadata, .. }) in &position {
+    for (partition, CommittedOffset { offset, metadata, .. }) in &position {
         // An offset that a user has set has no id.
         if metadata.trim_end_matches(UNFINISHED).parse().is_ok_and(|id: TopicId| id != topic) {
             return Err(Error::Invalid(format!(
-                "the position, offset {offset} of {of}, belongs to another topic with that name. Replay with --from-start, or, if \
+                "the position, offset {offset} of {partition}, belongs to another topic with that name. Replay with --from-start, or, if \
                  this topic is a copy of that one, set the position with `sapwood group seek {exact}`"
             )));
         }
-        if metadata.ends_with(UNFINISHED) && !current.contains_key(of) {
+        if metadata.ends_with(UNFINISHED) && !current.contains_key(partition) {
             return Err(Error::Invalid(format!(
-                "the last replay was interrupted, and its position has expired. It began at offset {offset} of {of}. To continue there, \
+                "the last replay was interrupted, and its position has expired. It began at offset {offset} of {partition}. To continue there, \
                  which may repeat dead letters, run `sapwood group seek {exact} --to-group {copy} --topics {} --execute`",
-                of.topic
+                partition.topic
             )));
         }
     }

@@ -38,13 +38,17 @@ impl Reader {
 
     /// Fails if an open transaction holds the offset back, since that says nothing about its
     /// record.
-    pub(super) async fn read(&mut self, of: &TopicPartition, at: Offset) -> Result<Read, Error> {
+    pub(super) async fn read(
+        &mut self,
+        partition: &TopicPartition,
+        at: Offset,
+    ) -> Result<Read, Error> {
         let is_useful = |(last, peek): &(TopicPartition, Peek)| {
-            last == of && (peek.next_offset()..peek.end_offset()).contains(&at)
+            last == partition && (peek.next_offset()..peek.end_offset()).contains(&at)
         };
         let mut peek = match self.last.take().filter(is_useful) {
             Some((_, peek)) => peek,
-            None => match fetch(&self.cluster, of, at).await {
+            None => match fetch(&self.cluster, partition, at).await {
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                     return Ok(Read::Absent);
                 }
@@ -53,30 +57,30 @@ impl Reader {
         };
         peek.pause_above(Some(self.batch_bytes_max));
         if peek.fetched_bytes() > self.batch_bytes_max {
-            return Err(self.too_large(of, at));
+            return Err(self.too_large(partition, at));
         }
         let read = match peek
             .find(|result| !result.as_ref().is_ok_and(|record| record.offset < at))
             .transpose()?
         {
             Some(record) => Read::Record(record),
-            None if peek.is_paused() => return Err(self.too_large(of, peek.batch_offset())),
+            None if peek.is_paused() => return Err(self.too_large(partition, peek.batch_offset())),
             None if peek.end_offset() > at => Read::Gap(peek.end_offset()),
             None if at < peek.high_watermark() => {
                 return Err(Error::Invalid(format!(
-                    "an open transaction holds back offset {at} of {of}: repeat the replay when it has ended (`sapwood txn list`)"
+                    "an open transaction holds back offset {at} of {partition}: repeat the replay when it has ended (`sapwood txn list`)"
                 )));
             }
             None => Read::Absent,
         };
-        self.last = Some((of.clone(), peek));
+        self.last = Some((partition.clone(), peek));
         Ok(read)
     }
 
-    fn too_large(&self, of: &TopicPartition, at: Offset) -> Error {
+    fn too_large(&self, partition: &TopicPartition, at: Offset) -> Error {
         let limit = size(self.batch_bytes_max as u64);
         Error::Invalid(format!(
-            "the batch at offset {at} of {of} has more than {limit}, which is the limit of this replay"
+            "the batch at offset {at} of {partition} has more than {limit}, which is the limit of this replay"
         ))
     }
 }
@@ -84,14 +88,18 @@ impl Reader {
 /// Fetches until the leader answers, and neither a quota nor the object store withholds the
 /// records.
 #[boxed]
-async fn fetch(cluster: &Cluster, of: &TopicPartition, at: Offset) -> Result<Peek, Error> {
+async fn fetch(cluster: &Cluster, partition: &TopicPartition, at: Offset) -> Result<Peek, Error> {
     let attempt = || async {
-        let peek = Peek::fetch(cluster, of, at, FETCH_BYTES).await?;
+        let peek = Peek::fetch(cluster, partition, at, FETCH_BYTES).await?;
         if peek.fetched_bytes() > 0 || peek.throttle().is_zero() {
             return Ok(peek);
         }
         let why = Some("a quota or the object store delays it");
-        Err(Error::refused(format!("read offset {at} of {of}"), ErrorCode::OffsetNotAvailable, why))
+        Err(Error::refused(
+            format!("read offset {at} of {partition}"),
+            ErrorCode::OffsetNotAvailable,
+            why,
+        ))
     };
     cluster.retrying(attempt).await
 }

@@ -105,10 +105,10 @@ impl Planner {
     /// broker by more than twice the tolerance.
     fn is_significant(&self, before: &BTreeMap<NodeId, Load>) -> bool {
         let after = self.loads();
-        let changes = |of: fn(&Load) -> u64, threshold: fn(u64) -> u64| {
-            let average = after.values().map(of).sum::<u64>() / after.len().max(1) as u64;
+        let changes = |select: fn(&Load) -> u64, threshold: fn(u64) -> u64| {
+            let average = after.values().map(select).sum::<u64>() / after.len().max(1) as u64;
             let mut each = before.values().zip(after.values());
-            each.any(|(before, after)| of(before).abs_diff(of(after)) > threshold(average))
+            each.any(|(before, after)| select(before).abs_diff(select(after)) > threshold(average))
         };
         let count = |average: u64| (average * 2 * TOLERANCE_PERCENT / 100).max(1);
         let racks = |replicas: &[NodeId]| {

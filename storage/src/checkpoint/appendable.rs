@@ -42,7 +42,7 @@ impl Block {
     pub(crate) fn first(offsets: &Offsets) -> Self {
         Self::with_checksum(
             0,
-            &String::from_iter(offsets.iter().map(|(of, at)| line(of, Some(*at)))),
+            &String::from_iter(offsets.iter().map(|(partition, at)| line(partition, Some(*at)))),
         )
     }
 
@@ -50,7 +50,7 @@ impl Block {
     pub(crate) fn after(previous: u32, changes: &Changes) -> Self {
         Self::with_checksum(
             previous,
-            &String::from_iter(changes.iter().map(|(of, at)| line(of, *at))),
+            &String::from_iter(changes.iter().map(|(partition, at)| line(partition, *at))),
         )
     }
 
@@ -80,10 +80,12 @@ impl Block {
     }
 }
 
-fn line(of: &TopicPartition, offset: Option<Offset>) -> String {
+fn line(topic_partition: &TopicPartition, offset: Option<Offset>) -> String {
     match offset {
-        Some(offset) => format!("{} {} {offset}\n", of.topic, of.partition),
-        None => format!("{} {} -\n", of.topic, of.partition),
+        Some(offset) => {
+            format!("{} {} {offset}\n", topic_partition.topic, topic_partition.partition)
+        }
+        None => format!("{} {} -\n", topic_partition.topic, topic_partition.partition),
     }
 }
 

@@ -73,9 +73,9 @@ impl Checkpoint {
 
 /// Formats the content of a checkpoint file.
 pub fn to_text(offsets: &Offsets) -> String {
-    lines::format(
-        offsets.iter().map(|(of, offset)| format!("{} {} {offset}", of.topic, of.partition)),
-    )
+    lines::format(offsets.iter().map(|(topic_partition, offset)| {
+        format!("{} {} {offset}", topic_partition.topic, topic_partition.partition)
+    }))
 }
 
 /// Parses the content of a checkpoint file, in either format. If a partition is listed twice, the
@@ -109,12 +109,12 @@ mod tests {
     use super::*;
     use crate::disk::{Disk, MemDisk};
 
-    fn offsets(of: &[(&str, i32, i64)]) -> Offsets {
+    fn offsets(entries: &[(&str, i32, i64)]) -> Offsets {
         let entry = |(topic, partition, offset): &(&str, i32, i64)| {
             let topic = TopicName::new(topic).expect("legal");
             (TopicPartition { topic, partition: PartitionIndex(*partition) }, Offset(*offset))
         };
-        of.iter().map(entry).collect()
+        entries.iter().map(entry).collect()
     }
 
     #[test]

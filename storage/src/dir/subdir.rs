@@ -38,7 +38,9 @@ impl Subdir {
     /// Parses a directory's name. Returns `None` for a directory of another kind.
     pub fn parse(name: &str) -> Option<Self> {
         let retired = |stem: &str| {
-            stem.rsplit_once('.').is_some_and(|(of, unique)| !unique.is_empty() && of.contains('-'))
+            stem.rsplit_once('.').is_some_and(|(partition_name, unique)| {
+                !unique.is_empty() && partition_name.contains('-')
+            })
         };
         let ends = |suffix| name.strip_suffix(suffix).is_some_and(retired);
         if ends(DELETE_SUFFIX) {

@@ -282,7 +282,7 @@ fn startup_loads_the_newest_snapshot_within_the_log() {
 
 #[test]
 fn snapshots_without_a_segment_are_strays_except_that_of_a_clean_shutdown() {
-    let offsets = |of: &[i64]| of.iter().copied().map(Offset).collect::<Vec<_>>();
+    let offsets = |values: &[i64]| values.iter().copied().map(Offset).collect::<Vec<_>>();
     let none: Vec<Offset> = Vec::new();
     assert_eq!(strays(&offsets(&[10, 20, 25]), &offsets(&[0, 10, 20])), none);
     assert_eq!(
@@ -399,7 +399,9 @@ impl Model {
         let mut found: Vec<(i64, i64, Option<i64>)> = Vec::new();
         for batch in &self.log {
             let id = batch.producer_id.get();
-            let open = found.iter_mut().find(|(of, _, marker)| *of == id && marker.is_none());
+            let open = found
+                .iter_mut()
+                .find(|(producer_id, _, marker)| *producer_id == id && marker.is_none());
             match (batch.kind, open) {
                 (Kind::Data { transactional: true }, None) => {
                     found.push((id, batch.base_offset.get(), None))
@@ -412,7 +414,9 @@ impl Model {
     }
 
     fn is_open(&self, id: i64) -> bool {
-        self.transactions().iter().any(|(of, _, marker)| *of == id && marker.is_none())
+        self.transactions()
+            .iter()
+            .any(|(producer_id, _, marker)| *producer_id == id && marker.is_none())
     }
 
     fn last_stable_offset(&self) -> i64 {

@@ -97,8 +97,8 @@ fn lag_on_the_page(fixture: &MetricsFixture) -> (f64, f64) {
     let samples = Samples::of(fixture.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));
     let group = "consumergroup=\"readers\",topic=\"observed\"";
-    let of = |index: i32| format!("kafka_consumergroup_lag{{{group},partition=\"{index}\"}}");
-    let all = (0..2).map(|index| samples.get(&of(index)).unwrap_or_default()).sum();
+    let series = |index: i32| format!("kafka_consumergroup_lag{{{group},partition=\"{index}\"}}");
+    let all = (0..2).map(|index| samples.get(&series(index)).unwrap_or_default()).sum();
     (all, value(&format!("kafka_consumergroup_lag_sum{{{group}}}")))
 }
 

@@ -99,13 +99,13 @@ fn deleting_offsets_of_an_unknown_partition_is_an_error() {
     let commit = OffsetCommitRequest::default().with_group_id(GroupId(text("g")));
     let committed = client.call(8, &commit.with_topics(vec![one])).topics.remove(0);
     assert_eq!(committed.partitions[0].error_code, 0);
-    let of = |name, index| {
+    let request_topic = |name, index| {
         let index = OffsetDeleteRequestPartition::default().with_partition_index(index);
         OffsetDeleteRequestTopic::default().with_name(topic(name)).with_partitions(vec![index])
     };
     let delete = OffsetDeleteRequest::default()
         .with_group_id(GroupId(text("g")))
-        .with_topics(vec![of("t", 0), of("t", 5), of("tt", 0)]);
+        .with_topics(vec![request_topic("t", 0), request_topic("t", 5), request_topic("tt", 0)]);
     let answer = client.call(0, &delete);
     let errors = answer.topics.iter().flat_map(|topic| {
         let partitions = topic.partitions.iter();
@@ -157,11 +157,11 @@ fn authorized_operations_are_returned_on_request() {
 fn removed_configs_are_ignored_and_values_are_trimmed() {
     let set = [("message.format.version", "2.8"), ("retention.ms", " 5000 ")];
     let (_broker, mut client) = begin(&set);
-    let of = describe_configs_request::DescribeConfigsResource::default()
+    let resource = describe_configs_request::DescribeConfigsResource::default()
         .with_resource_type(TOPIC)
         .with_resource_name(text("t"))
         .with_configuration_keys(Some(set.map(|(key, _)| text(key)).to_vec()));
-    let describe = DescribeConfigsRequest::default().with_resources(vec![of]);
+    let describe = DescribeConfigsRequest::default().with_resources(vec![resource]);
     let mut response = client.call(4, &describe).results.remove(0).configs;
     let response: Vec<_> = response.drain(..).map(|one| (one.name, one.value)).collect();
     assert_eq!(response, [(text("retention.ms"), Some(text("5000")))]);
@@ -179,11 +179,11 @@ fn a_list_config_has_a_maximum_length() {
             .with_name(text("leader.replication.throttled.replicas"))
             .with_config_operation(APPEND)
             .with_value(Some(text(&list.join(","))));
-        let of = AlterConfigsResource::default()
+        let resource = AlterConfigsResource::default()
             .with_resource_type(TOPIC)
             .with_resource_name(text("t"))
             .with_configs(vec![change]);
-        let alter = IncrementalAlterConfigsRequest::default().with_resources(vec![of]);
+        let alter = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
         client.call(1, &alter).responses.remove(0)
     };
     // The decoder limits each string, so a list can only grow too long in several steps.

@@ -24,7 +24,7 @@ const SIX_SEGMENTS: usize = 6 * SEGMENT_BYTES as usize / RECORD_BYTES;
 struct Fixture {
     broker: Sapwood,
     client: TestClient,
-    of: TopicPartition,
+    partition: TopicPartition,
 }
 
 impl Fixture {
@@ -41,19 +41,20 @@ impl Fixture {
             topic = topic.config(*key, *value);
         }
         let name = client.create(topic).await.expect("the topic");
-        Self { broker, client, of: partition(&name, 0) }
+        Self { broker, client, partition: partition(&name, 0) }
     }
 
     async fn write(&self, count: usize, label: &str, timestamp: i64) {
         let record = |number| {
-            record(&self.of.topic, &format!("{label} {number}")).timestamp(TimestampMs(timestamp))
+            record(&self.partition.topic, &format!("{label} {number}"))
+                .timestamp(TimestampMs(timestamp))
         };
         let written = self.client.write((0..count).map(record)).await;
         assert_eq!(written.expect("the records are acknowledged").len(), count);
     }
 
     async fn extent(&self) -> (i64, i64) {
-        self.client.offset_bounds(&self.of).await.expect("the offset bounds")
+        self.client.offset_bounds(&self.partition).await.expect("the offset bounds")
     }
 
     /// Waits until the start and end offsets satisfy `is_reached`, and returns them.
@@ -72,17 +73,17 @@ impl Fixture {
     /// Reads all records from the beginning, and returns their offsets and their values without
     /// padding.
     async fn read(&self) -> Vec<(i64, String)> {
-        let read = self.client.read_all(&self.of.topic, 1).await.expect("the topic is read");
+        let read = self.client.read_all(&self.partition.topic, 1).await.expect("the topic is read");
         let shown = |record: &client::consumer::Record| {
             let value = record.value.as_ref().expect("every record has a value");
             let text = String::from_utf8_lossy(value);
             (record.offset.get(), text.trim_end_matches('.').to_owned())
         };
-        read[&self.of].iter().map(shown).collect()
+        read[&self.partition].iter().map(shown).collect()
     }
 
     fn dir(&self) -> PathBuf {
-        self.broker.properties().log_dir().join(self.of.to_string())
+        self.broker.properties().log_dir().join(self.partition.to_string())
     }
 
     /// Waits until the files of segments before the start offset are removed, including their
@@ -198,24 +199,24 @@ async fn followers_delete_only_what_their_leader_deletes() {
 
     let mut deleted = Vec::new();
     let mut kept = Vec::new();
-    for of in partitions_of(&topic, PARTITIONS) {
-        let leader = client.cluster().leader_of(&of).await.expect("it has a leader");
+    for partition in partitions_of(&topic, PARTITIONS) {
+        let leader = client.cluster().leader_of(&partition).await.expect("it has a leader");
         let is_eager = usize::try_from(leader.get()) == Ok(EAGER);
-        if is_eager { &mut deleted } else { &mut kept }.push(of);
+        if is_eager { &mut deleted } else { &mut kept }.push(partition);
     }
     assert!(!deleted.is_empty() && !kept.is_empty(), "leaders must be spread over the brokers");
-    let copies = |of: &TopicPartition| {
+    let copies = |partition: &TopicPartition| {
         let has_record = |broker: &&Sapwood| {
-            let dir = broker.properties().log_dir().join(of.to_string());
+            let dir = broker.properties().log_dir().join(partition.to_string());
             dir.join("00000000000000000000.log").exists()
         };
         cluster.brokers.iter().filter(has_record).count()
     };
-    let all_deleted = || deleted.iter().all(|of| copies(of) == 0).then_some(());
+    let all_deleted = || deleted.iter().all(|partition| copies(partition) == 0).then_some(());
     wait::until("all replicas to delete what their leader deletes", LIMIT, all_deleted)
         .expect("followers learn the log start offset");
     tokio::time::sleep(Duration::from_millis(500)).await;
-    for of in kept {
-        assert_eq!(copies(&of), 3, "{of}");
+    for partition in kept {
+        assert_eq!(copies(&partition), 3, "{partition}");
     }
 }

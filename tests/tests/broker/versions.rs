@@ -182,9 +182,11 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
         let partition = ListOffsetsPartition::default()
             .with_timestamp(time)
             .with_current_leader_epoch(offsets_max);
-        let of = ListOffsetsTopic::default().with_name(topic()).with_partitions(vec![partition]);
-        let request =
-            ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![of]);
+        let request_topic =
+            ListOffsetsTopic::default().with_name(topic()).with_partitions(vec![partition]);
+        let request = ListOffsetsRequest::default()
+            .with_replica_id(BrokerId(-1))
+            .with_topics(vec![request_topic]);
         let answer = fixture.call(0, &request);
         answer.topics[0].partitions.iter().map(|found| found.offset).collect::<Vec<_>>()
     };

@@ -121,9 +121,10 @@ impl Fixture {
             start == end
         })
         .await;
-        for of in partitions_of(&self.topic, PARTITIONS) {
-            let (start, _) = self.client.offset_bounds(&of).await.expect("the offset bounds");
-            assert_eq!(start, 0, "{of} has lost new records");
+        for topic_partition in partitions_of(&self.topic, PARTITIONS) {
+            let (start, _) =
+                self.client.offset_bounds(&topic_partition).await.expect("the offset bounds");
+            assert_eq!(start, 0, "{topic_partition} has lost new records");
         }
     }
 
@@ -176,16 +177,19 @@ impl Fixture {
     /// Checks that each partition has exactly the acknowledged records, at their offsets.
     async fn nothing_is_missing(&self) {
         let read = self.client.read_all(&self.topic, PARTITIONS).await.expect("the topic is read");
-        for (of, records) in read {
+        for (partition, records) in read {
             let value = |record: &client::consumer::Record| record.value.clone();
             let found: Vec<(i64, Option<Bytes>)> =
                 records.iter().map(|record| (record.offset.get(), value(record))).collect();
-            let written = self.written.get(&of).cloned().unwrap_or_default();
+            let written = self.written.get(&partition).cloned().unwrap_or_default();
             let written: Vec<(i64, Option<Bytes>)> =
                 written.into_iter().map(|(offset, value)| (offset, Some(value))).collect();
             let dense = found.iter().zip(0..).all(|((offset, _), expected)| *offset == expected);
-            assert!(dense, "{of} has gaps");
-            assert!(found == written, "{of} does not have the acknowledged records in order");
+            assert!(dense, "{partition} has gaps");
+            assert!(
+                found == written,
+                "{partition} does not have the acknowledged records in order"
+            );
         }
     }
 }
@@ -309,13 +313,15 @@ impl ThreeBrokers {
 
     async fn write_and_commit(&self) {
         let value = Bytes::from(vec![b'x'; RECORD_BYTES]);
-        let records = self.partitions().flat_map(|of| {
-            let record = Record::new(of.topic, value.clone()).partition(of.partition);
+        let records = self.partitions().flat_map(|topic_partition| {
+            let record = Record::new(topic_partition.topic, value.clone())
+                .partition(topic_partition.partition);
             (0..Self::RECORDS_EACH).map(move |_| record.clone())
         });
         self.client.write(records).await.expect("the records are acknowledged");
         let at = CommittedOffset::at(Offset(7));
-        let offsets = self.partitions().map(|of| (of, at.clone())).collect();
+        let offsets =
+            self.partitions().map(|topic_partition| (topic_partition, at.clone())).collect();
         let admin = self.client.admin();
         for group in 0..Self::GROUPS {
             let group = format!("group-{group}");
@@ -324,10 +330,10 @@ impl ThreeBrokers {
     }
 
     async fn everything_is_there(&self) {
-        for of in self.partitions() {
-            until("a leader", async || self.client.offset_bounds(&of).await.is_ok()).await;
-            let extent = self.client.offset_bounds(&of).await.expect("the offset bounds");
-            assert_eq!(extent, (0, Self::RECORDS_EACH), "{of}");
+        for partition in self.partitions() {
+            until("a leader", async || self.client.offset_bounds(&partition).await.is_ok()).await;
+            let extent = self.client.offset_bounds(&partition).await.expect("the offset bounds");
+            assert_eq!(extent, (0, Self::RECORDS_EACH), "{partition}");
         }
         for group in 0..Self::GROUPS {
             let committed = self.client.admin().committed_offsets(&format!("group-{group}")).await;
@@ -390,12 +396,15 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     let hour = hour.config("retention.ms", HOUR_MS.to_string());
     let hour = three.client.create(hour).await.expect("hour");
     let old = TimestampMs(wait::wall_ms() - 2 * HOUR_MS);
-    let record = |of: TopicPartition| Record::new(of.topic, "old").partition(of.partition);
-    let records = partitions_of(&hour, PARTITIONS).map(|of| record(of).timestamp(old));
+    let record = |topic_partition: TopicPartition| {
+        Record::new(topic_partition.topic, "old").partition(topic_partition.partition)
+    };
+    let records = partitions_of(&hour, PARTITIONS)
+        .map(|topic_partition| record(topic_partition).timestamp(old));
     three.client.write(records).await.expect("the records are acknowledged");
-    for of in partitions_of(&hour, PARTITIONS) {
+    for topic_partition in partitions_of(&hour, PARTITIONS) {
         until("old records to expire", async || {
-            three.client.offset_bounds(&of).await.is_ok_and(|extent| extent == (1, 1))
+            three.client.offset_bounds(&topic_partition).await.is_ok_and(|extent| extent == (1, 1))
         })
         .await;
     }
@@ -408,13 +417,17 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     let mut three = ThreeBrokers::begin().await;
     let assignment = vec![[1, 2, 3].map(NodeId).to_vec()];
     let new = NewTopic { assignment, ..NewTopic::new("week") }.config("min.insync.replicas", "1");
-    let of = partition(&three.client.create(new).await.expect("the topic"), 0);
+    let topic_partition = partition(&three.client.create(new).await.expect("the topic"), 0);
     three.cluster.brokers[2].stop().expect("a clean shutdown");
     three.clock.set(-8 * DAY).expect("the clock is set");
     three.await_clock_wrong_metric(true).await;
     // The stopped broker's last reading must drop out of the comparisons.
     tokio::time::sleep(Duration::from_secs(15)).await;
-    three.client.write([Record::new(of.topic.clone(), "fresh")]).await.expect("a record");
+    three
+        .client
+        .write([Record::new(topic_partition.topic.clone(), "fresh")])
+        .await
+        .expect("a record");
     three.clock.set(0).expect("the clock is set");
     three.cluster.brokers[2].restart().expect("the broker restarts");
     three.cluster.brokers[0].stop().expect("a clean shutdown");
@@ -430,5 +443,8 @@ async fn a_follower_whose_clock_was_behind_deletes_nothing_when_it_leads() {
     })
     .await;
     three.await_periodic_cleanup().await;
-    assert_eq!(three.client.offset_bounds(&of).await.expect("the offset bounds"), (0, 1));
+    assert_eq!(
+        three.client.offset_bounds(&topic_partition).await.expect("the offset bounds"),
+        (0, 1)
+    );
 }

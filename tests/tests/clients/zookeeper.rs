@@ -181,7 +181,8 @@ async fn high_level_consumers_share_a_topic_while_each_broker_and_one_of_them_fa
         kafka.create(NewTopic::new("logs").partitions(4).replicas(3)).await.expect("a topic");
     let all: Vec<_> = cluster.brokers.iter().map(|broker| address(broker).to_string()).collect();
     // The group starts from offsets that a current client has committed.
-    let from_start = partitions_of(&topic, 4).map(|of| (of, CommittedOffset::at(Offset::ZERO)));
+    let from_start =
+        partitions_of(&topic, 4).map(|partition| (partition, CommittedOffset::at(Offset::ZERO)));
     kafka.admin().commit_offsets("old", &from_start.collect()).await.expect("a commit");
     let start = |name| old_consumer(&dir, name, &all.join(","), "--topic logs");
     let mut first = start("first");

@@ -26,11 +26,14 @@ async fn two_hundred_megabytes_in_eight_partitions_survive_a_crash() {
     broker.restart().expect("the broker recovers");
     println!("8 partitions with 200 MB are available {:?} after a crash", started.elapsed());
     let read = client.read_all(&topic, PARTITIONS).await.expect("the topic is read");
-    for (of, records) in read {
+    for (topic_partition, records) in read {
         let found = records.iter().map(|record| record.value.clone());
-        let index = usize::try_from(of.partition.get()).expect("not negative");
+        let index = usize::try_from(topic_partition.partition.get()).expect("not negative");
         let wanted =
             (index..RECORDS).step_by(PARTITIONS as usize).map(|number| record(number).value);
-        assert!(found.eq(wanted), "{of} does not have the acknowledged records in order");
+        assert!(
+            found.eq(wanted),
+            "{topic_partition} does not have the acknowledged records in order"
+        );
     }
 }

@@ -42,8 +42,8 @@ async fn beyond_the_limit_a_page_lists_the_busiest_partitions_and_keeps_the_tota
     }
     let page = Samples::of(http).expect("the page");
     let listed = Vec::from_iter(page.of_metric("sapwood_partition_leader").map(|(name, _)| name));
-    let of = |topic| format!("sapwood_partition_leader{{topic=\"{topic}\",partition=\"0\"}}");
-    assert_eq!(listed, [of("t5"), of("t6")]);
+    let series = |topic| format!("sapwood_partition_leader{{topic=\"{topic}\",partition=\"0\"}}");
+    assert_eq!(listed, [series("t5"), series("t6")]);
     for kind in ["partition", "topic"] {
         assert_eq!(page.get(&format!("sapwood_omitted_items{{kind=\"{kind}\"}}")), Some(4.0));
     }

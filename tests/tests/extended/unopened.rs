@@ -51,8 +51,8 @@ impl Segment {
     }
 }
 
-fn dirs(of: &Path) -> [PathBuf; 2] {
-    ["a", "b"].map(|name| of.join(name))
+fn dirs(root: &Path) -> [PathBuf; 2] {
+    ["a", "b"].map(|name| root.join(name))
 }
 
 impl Unopened {

@@ -203,11 +203,11 @@ impl Idle {
 
     /// The sum of a metric over all brokers.
     fn sum(&self, metric: &str) -> f64 {
-        let of = |host: Host| {
+        let value_on = |host: Host| {
             let samples = self.lab.clients.run(|| Samples::of((host.ip(), HTTP_PORT).into()));
             samples.expect("the page of metrics").get(metric).expect(metric)
         };
-        self.lab.machines.iter().map(|machine| of(machine.host)).sum()
+        self.lab.machines.iter().map(|machine| value_on(machine.host)).sum()
     }
 
     fn await_under_replicated(&self, what: &str, is_met: impl Fn(f64) -> bool) {

@@ -196,8 +196,9 @@ fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
         return html! { p.quiet { "The group has not committed any offsets." } };
     }
     let members = group.description.members.iter();
-    let owners: BTreeMap<_, _> =
-        members.flat_map(|member| member.assignment.iter().map(move |of| (of, member))).collect();
+    let owners: BTreeMap<_, _> = members
+        .flat_map(|member| member.assignment.iter().map(move |partition| (partition, member)))
+        .collect();
     let largest_lag = group.positions.iter().filter_map(Position::lag).max().unwrap_or(0);
     let head = html! {
         th scope="col" { "Topic" }

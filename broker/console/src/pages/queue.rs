@@ -59,7 +59,7 @@ pub(super) async fn section(
         @if !reasons.is_empty() {
             h2 { "Why records are waiting" }
             ul {
-                @for (of, reason) in reasons.iter().take(REASONS_MAX) { li { @if let Some(of) = of { code { (of) } " " } (reason) } }
+                @for (topic_partition, reason) in reasons.iter().take(REASONS_MAX) { li { @if let Some(topic_partition) = topic_partition { code { (topic_partition) } " " } (reason) } }
                 @if reasons.len() > REASONS_MAX { li { "and " (reasons.len() - REASONS_MAX) " more" } }
             }
         }
@@ -82,13 +82,13 @@ fn partitions(shown: &[(&TopicPartition, &QueueState)]) -> Markup {
     let counts =
         |queue: &Queue| [queue.held, queue.waiting, queue.blocked, queue.archiving].map(Some);
     let body = html! {
-        @for (of, state) in shown {
+        @for (topic_partition, state) in shown {
             tr {
-                td.name { a href={ "/topics/" (of.topic) } { (of.topic) } }
-                td.number { (of.partition) }
+                td.name { a href={ "/topics/" (topic_partition.topic) } { (topic_partition.topic) } }
+                td.number { (topic_partition.partition) }
                 td.number {
                     @match state.offset.start {
-                        Some(start) => a.cell href={ "/topics/" (of.topic) "/records?order=oldest&partition=" (of.partition) "&offset=" (start) } {
+                        Some(start) => a.cell href={ "/topics/" (topic_partition.topic) "/records?order=oldest&partition=" (topic_partition.partition) "&offset=" (start) } {
                             (numbers::whole(start.get()))
                         },
                         None => "–",

@@ -32,7 +32,8 @@ impl Extents {
     ) -> Result<Self, Error> {
         let only = fields.number("partition")?.map(PartitionIndex);
         let mut partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-        partitions.retain(|of| only.is_none_or(|only| only == of.partition));
+        partitions
+            .retain(|topic_partition| only.is_none_or(|only| only == topic_partition.partition));
         if partitions.is_empty() {
             let last = topic.partitions.len().saturating_sub(1);
             return Err(Error::Invalid(format!(
@@ -70,7 +71,9 @@ impl Extents {
         // Those records may simply have arrived since. They are held back only if they are still
         // not stable.
         let stable = cluster_query.offsets(&longer, OffsetAt::End, Isolation::ReadCommitted).await;
-        let counts = stable.iter().filter_map(|(of, end)| Some(written.get(of)?.get() - end.get()));
+        let counts = stable
+            .iter()
+            .filter_map(|(partition, end)| Some(written.get(partition)?.get() - end.get()));
         counts.filter(|count| *count > 0).sum()
     }
 

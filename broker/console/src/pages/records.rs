@@ -288,10 +288,11 @@ pub(super) async fn one(
 
 /// Returns false only if the partition does not exist, or if its leader says that the offset is
 /// outside its committed records.
-async fn may_exist(cluster_query: &ClusterQuery, of: &TopicPartition, offset: i64) -> bool {
-    if cluster_query.cluster().view().partition(of).is_none() {
+async fn may_exist(cluster_query: &ClusterQuery, partition: &TopicPartition, offset: i64) -> bool {
+    if cluster_query.cluster().view().partition(partition).is_none() {
         return false;
     }
-    let extents = cluster_query.extents(std::slice::from_ref(of), Isolation::ReadCommitted).await;
-    extents.get(of).is_none_or(|(start, end)| (start.get()..end.get()).contains(&offset))
+    let extents =
+        cluster_query.extents(std::slice::from_ref(partition), Isolation::ReadCommitted).await;
+    extents.get(partition).is_none_or(|(start, end)| (start.get()..end.get()).contains(&offset))
 }

@@ -92,14 +92,15 @@ async fn plan(
     topics.retain(|topic| fields.get("topic").is_none_or(|wanted| wanted == topic.as_str()));
     let topics = topics.into_iter().filter_map(|topic| view.topics.get(topic));
     let mut partitions: Vec<_> = topics.flat_map(|topic| topic.topic_partitions()).collect();
-    partitions.retain(|of| only.is_none_or(|only| only == of.partition));
+    partitions.retain(|topic_partition| only.is_none_or(|only| only == topic_partition.partition));
     let needs = |what: &str| Error::Invalid(format!("enter {what}"));
     let at_time = match fields.text("to") {
         "time" => {
             let at = OffsetAt::Timestamp(
                 fields.time("time", cluster_query.now)?.ok_or(needs("a time"))?,
             );
-            let wanted: BTreeMap<_, _> = partitions.iter().map(|of| (of.clone(), at)).collect();
+            let wanted: BTreeMap<_, _> =
+                partitions.iter().map(|topic_partition| (topic_partition.clone(), at)).collect();
             cluster_query
                 .call(cluster_query.admin.list_offsets(&wanted, Isolation::ReadUncommitted))
                 .await?

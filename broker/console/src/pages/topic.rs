@@ -181,19 +181,19 @@ fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
         th.wide scope="col" { "Relative size" }
     };
     let body = html! {
-        @for (of, partition) in topic.topic_partitions().zip(&topic.partitions) {
+        @for (topic_partition, partition) in topic.topic_partitions().zip(&topic.partitions) {
             tr {
-                td.number { a.cell href={ "/topics/" (topic.name) "/records?partition=" (of.partition) } { (of.partition) } }
+                td.number { a.cell href={ "/topics/" (topic.name) "/records?partition=" (topic_partition.partition) } { (topic_partition.partition) } }
                 td.number { @match partition.leader { Some(leader) => (leader), None => span.bad { "none" } } }
                 td { (replicas(partition)) }
-                @match extents.get(&of) {
+                @match extents.get(&topic_partition) {
                     Some((start, end)) => {
                         td.number.wide { (numbers::whole(start.get())) }
                         td.number { (numbers::whole(end.get())) }
                     }
                     None => { td.number.wide { "–" } td.number { "–" } }
                 }
-                @match sizes.get(&of) {
+                @match sizes.get(&topic_partition) {
                     Some(bytes) => {
                         td.number { (numbers::bytes(*bytes as f64)) }
                         td.wide { meter min="0" max=(largest) value=(bytes) { (numbers::bytes(*bytes as f64)) } }

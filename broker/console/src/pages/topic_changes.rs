@@ -85,29 +85,31 @@ async fn elect(
     index: PartitionIndex,
     leader: NodeId,
 ) -> Result<bool, Error> {
-    let of = TopicPartition { topic: topic.name.clone(), partition: index };
+    let topic_partition = TopicPartition { topic: topic.name.clone(), partition: index };
     // During a reassignment the replicas include the old and the new ones, and reordering them
     // would keep them all.
-    if admin.reassignments().await?.contains_key(&of) {
-        return Err(Error::Invalid(format!("wait until the reassignment of {of} has finished")));
+    if admin.reassignments().await?.contains_key(&topic_partition) {
+        return Err(Error::Invalid(format!(
+            "wait until the reassignment of {topic_partition} has finished"
+        )));
     }
     // A reassignment may have finished since the topic was described.
     let topic = require_topic(admin.cluster(), &topic.name).await?;
     let partition = topic.partition(index);
-    let partition =
-        partition.ok_or_else(|| Error::Invalid(format!("there is no partition {of}")))?;
+    let partition = partition
+        .ok_or_else(|| Error::Invalid(format!("there is no partition {topic_partition}")))?;
     if !partition.in_sync.contains(&leader) {
         let in_sync: Vec<String> = partition.in_sync.iter().map(NodeId::to_string).collect();
         let why = format!(
-            "broker {leader} has no in-sync replica of {of}: choose one of {}",
+            "broker {leader} has no in-sync replica of {topic_partition}: choose one of {}",
             in_sync.join(", ")
         );
         return Err(Error::Invalid(why));
     }
     let mut replicas = partition.replicas.clone();
     replicas.sort_by_key(|id| *id != leader);
-    admin.reassign(&[(of.clone(), replicas)]).await?;
-    let elected = admin.elect_leaders(Election::Preferred, Some(&[of])).await?;
+    admin.reassign(&[(topic_partition.clone(), replicas)]).await?;
+    let elected = admin.elect_leaders(Election::Preferred, Some(&[topic_partition])).await?;
     let mut errors = elected.into_iter().filter_map(|(_, elected)| elected.err());
     match errors.find(|error| error.code() != Some(ErrorCode::ElectionNotNeeded)) {
         Some(error) if !Election::is_pending(&error) => Err(error),

@@ -71,10 +71,11 @@ pub(super) fn list(snapshot: &ClusterSnapshot, viewer: &Viewer) -> Vec<TopicRow>
     let listed = visible.map(|topic| {
         let name = topic.name.as_str();
         let mut rates = Rates::default();
-        for one in snapshot.reports().filter_map(|of| of.topic_rates.get(name)) {
+        for one in snapshot.reports().filter_map(|report| report.topic_rates.get(name)) {
             rates += *one;
         }
-        let usages = || snapshot.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
+        let usages =
+            || snapshot.reports().filter_map(|report| report.usage.as_ref()?.topics.get(name));
         TopicRow {
             name: topic.name.clone(),
             condition: worst.get(&topic.name).copied(),
@@ -103,8 +104,10 @@ pub(super) async fn page(
         .filter(|topic| topic.name.contains(&params.q))
         .collect();
     order(&mut shown, params.sort);
-    let is_unknown = |of: &&Member| of.report.as_ref().is_none_or(|report| report.usage.is_none());
-    let unknown: Vec<_> = snapshot.members.iter().filter(is_unknown).map(|of| of.id).collect();
+    let is_unknown =
+        |member: &&Member| member.report.as_ref().is_none_or(|report| report.usage.is_none());
+    let unknown: Vec<_> =
+        snapshot.members.iter().filter(is_unknown).map(|member| member.id).collect();
     let sort = format!("{:?}", params.sort).to_lowercase();
     let (rows, links) = paging::page(
         &shown,

@@ -80,10 +80,15 @@ async fn blocked(context: &PageContext, cluster_query: &ClusterQuery) -> Vec<Blo
     let ends = cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadUncommitted).await;
     let mut stable =
         Vec::from_iter(cluster_query.offsets(&all, OffsetAt::End, Isolation::ReadCommitted).await);
-    stable.retain(|(of, stable)| ends.get(of).is_some_and(|end| stable < end));
+    stable.retain(|(topic_partition, stable)| {
+        ends.get(topic_partition).is_some_and(|end| stable < end)
+    });
     limit(cluster_query, &mut stable, "partitions with an open transaction");
-    let mut readable: Vec<_> = stable.iter().map(|(of, _)| of.clone()).collect();
-    readable.retain(|of| context.may(Operation::Read, ResourceType::Topic, &of.topic));
+    let mut readable: Vec<_> =
+        stable.iter().map(|(topic_partition, _)| topic_partition.clone()).collect();
+    readable.retain(|topic_partition| {
+        context.may(Operation::Read, ResourceType::Topic, &topic_partition.topic)
+    });
     let producers = cluster_query
         .get(cluster_query.admin.describe_producers(readable))
         .await

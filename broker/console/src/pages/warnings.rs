@@ -54,7 +54,8 @@ fn facts(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Facts 
         let replication = Replication { factor: topic.replication_factor(), min_in_sync };
         Topic { name: topic.name.to_string(), replication }
     });
-    let hosts = image.brokers().iter().filter_map(|of| Some((of.id, &of.endpoints.first()?.host)));
+    let hosts =
+        image.brokers().iter().filter_map(|node| Some((node.id, &node.endpoints.first()?.host)));
     let hosts: Vec<_> = hosts.collect();
     let peers: Vec<String> = hosts.iter().map(|(_, host)| host.to_string()).collect();
     let advertised = hosts.iter().map(|(id, host)| Advertised {

@@ -184,8 +184,9 @@ impl Scan {
                 && let Some(index) = self.queues.iter_mut().find_map(VecDeque::pop_front)
             {
                 if self.wants_more(index) {
-                    let of = self.cursors[index].rest.partition.clone();
-                    let outcome = read(Arc::clone(&self.reader), of, self.next_window(index));
+                    let partition = self.cursors[index].rest.partition.clone();
+                    let outcome =
+                        read(Arc::clone(&self.reader), partition, self.next_window(index));
                     running.push(async move { (index, outcome.await) });
                 }
             }
@@ -264,7 +265,7 @@ impl Scan {
     /// Advances a cursor. Returns the reason why records are missing, if any are.
     fn apply(&mut self, index: usize, outcome: Outcome) -> Option<String> {
         let cursor = &mut self.cursors[index];
-        let of = &cursor.rest.partition;
+        let partition = &cursor.rest.partition;
         match outcome {
             Outcome::Failed(error) => {
                 cursor.has_failed = true;
@@ -277,16 +278,19 @@ impl Scan {
             }
             Outcome::Deleted(start) => {
                 cursor.rest.offsets.start = start.min(cursor.rest.offsets.end);
-                Some(format!("The oldest records of {} were deleted during the search.", of.topic))
+                Some(format!(
+                    "The oldest records of {} were deleted during the search.",
+                    partition.topic
+                ))
             }
             // Either a quota has withheld the records, or the log has been truncated since the
             // search began.
             Outcome::Read(window, _) if window.reached == window.offsets.start => {
                 self.throttle = window.throttle;
                 cursor.has_failed = window.throttle.is_zero();
-                cursor
-                    .has_failed
-                    .then(|| format!("{of} has no records from offset {} on.", window.reached))
+                cursor.has_failed.then(|| {
+                    format!("{partition} has no records from offset {} on.", window.reached)
+                })
             }
             Outcome::Read(window, took) => self.apply_window(index, *window, took),
         }
@@ -341,24 +345,24 @@ impl Scan {
     }
 }
 
-async fn read(reader: Arc<Reader>, of: TopicPartition, window: Window) -> Outcome {
+async fn read(reader: Arc<Reader>, partition: TopicPartition, window: Window) -> Outcome {
     let began = Instant::now();
     let first = window.offsets.start;
-    match Box::pin(reader.read(&of, window)).await {
+    match Box::pin(reader.read(&partition, window)).await {
         Ok(Some(window)) => Outcome::Read(Box::new(window), began.elapsed()),
         Ok(None) => Outcome::NoHeadroom,
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-            let start = log_start(&reader.cluster, &of).await.filter(|start| *start > first);
+            let start = log_start(&reader.cluster, &partition).await.filter(|start| *start > first);
             start.map_or(Outcome::Failed(error), Outcome::Deleted)
         }
         Err(error) => Outcome::Failed(error),
     }
 }
 
-async fn log_start(cluster: &Cluster, of: &TopicPartition) -> Option<i64> {
-    let wanted = [(of.clone(), OffsetAt::Start)].into();
+async fn log_start(cluster: &Cluster, partition: &TopicPartition) -> Option<i64> {
+    let wanted = [(partition.clone(), OffsetAt::Start)].into();
     let listed = Admin::new(cluster.clone()).list_offsets(&wanted, Isolation::ReadCommitted).await;
-    Some(listed.ok()?.remove(of)?.ok()?.offset?.get())
+    Some(listed.ok()?.remove(partition)?.ok()?.offset?.get())
 }
 
 /// Returns the number of offsets with which the next window has the right size, if its records are

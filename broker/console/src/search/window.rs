@@ -110,11 +110,13 @@ impl Reader {
     /// Returns `None` if the tenant has no headroom for its first batch.
     pub(super) async fn read(
         &self,
-        of: &TopicPartition,
+        partition: &TopicPartition,
         mut window: Window,
     ) -> Result<Option<Window>, Error> {
         let bytes_max = 2 * self.window_bytes;
-        let Some(mut fetched) = self.fetch(of, window.reached).await? else { return Ok(None) };
+        let Some(mut fetched) = self.fetch(partition, window.reached).await? else {
+            return Ok(None);
+        };
         loop {
             let bytes = fetched.peek.fetched_bytes();
             window.fetched_bytes += bytes;
@@ -122,7 +124,7 @@ impl Reader {
             let next = fetched.peek.end_offset().get();
             let has_more =
                 window.reached < next && next < window.offsets.end && window.cost() < bytes_max;
-            let prefetch = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(of, next));
+            let prefetch = (has_more && bytes <= BATCH_BYTES).then(|| self.fetch(partition, next));
             let (matched, prefetch) =
                 join(Box::pin(self.match_records(window, fetched)), OptionFuture::from(prefetch))
                     .await;
@@ -132,7 +134,7 @@ impl Reader {
             }
             let following = match prefetch {
                 Some(prefetch) => prefetch?,
-                None => self.fetch(of, next).await?,
+                None => self.fetch(partition, next).await?,
             };
             let Some(following) = following else { return Ok(Some(window)) };
             fetched = following;
@@ -141,9 +143,9 @@ impl Reader {
 
     /// Returns `None` if the broker has sent a large batch, for which the tenant has no headroom.
     /// Its size is unknown until it arrives.
-    async fn fetch(&self, of: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
+    async fn fetch(&self, partition: &TopicPartition, from: i64) -> Result<Option<Fetched>, Error> {
         let mut reservation = self.user.reserve_for_step(self.fetch_bytes);
-        let fetch = || Peek::fetch(&self.cluster, of, Offset(from), self.fetch_bytes as i32);
+        let fetch = || Peek::fetch(&self.cluster, partition, Offset(from), self.fetch_bytes as i32);
         let peek = Box::pin(self.cluster.retrying(fetch)).await?;
         let bytes = peek.fetched_bytes();
         if bytes > BATCH_BYTES && !self.user.memory_pool().has_headroom(bytes) {

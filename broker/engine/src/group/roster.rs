@@ -103,14 +103,14 @@ impl<K: Kind> Entry<K> {
             Encoded::new(key, value.clone().map(|value| (0, value)))
         }
         let of_group = GroupKey { group_id: text(group) };
-        let of = |member: &str| MemberKey { group_id: text(group), member_id: text(member) };
+        let key_of = |member: &str| MemberKey { group_id: text(group), member_id: text(member) };
         match self {
             Self::Group(value) => record(&of_group, value),
             Self::Work(value) => record(&of_group, value),
             Self::TargetEpoch(value) => record(&of_group, value),
-            Self::Member(id, value) => record(&of(id), value),
-            Self::Target(id, value) => record(&of(id), value),
-            Self::Current(id, value) => record(&of(id), value),
+            Self::Member(id, value) => record(&key_of(id), value),
+            Self::Target(id, value) => record(&key_of(id), value),
+            Self::Current(id, value) => record(&key_of(id), value),
         }
     }
 

@@ -91,7 +91,9 @@ pub fn beyond_partition_quotas(image: &Image) -> Vec<TrashUsage<'_>> {
     let all = image.trash().oldest_first().into_iter();
     let trash_usages =
         Vec::from_iter(all.map(|trashed| (trashed, trashed.topic.partitions.len() as u64)));
-    beyond_quotas(image, QuotaKey::Partitions, &trash_usages, |of| image.partitions_of(of) as u64)
+    beyond_quotas(image, QuotaKey::Partitions, &trash_usages, |entity| {
+        image.partitions_of(entity) as u64
+    })
 }
 
 /// Returns the deleted topics that exceed [`TRASH_ENTRIES_MAX`], largest first.

@@ -172,8 +172,12 @@ fn commit(group: &str, topic: TopicName, offset: i64, at: i64) -> group::Record 
     group::Record::Offset { group: GroupId::new(group), topic, partition: FIRST, value }
 }
 
-fn committed(of: &group::Coordinator, group: &str, topic: &TopicName) -> Option<CommittedOffset> {
-    of.stored().group(&GroupId::new(group))?.offset(topic, FIRST).cloned()
+fn committed(
+    coordinator: &group::Coordinator,
+    group: &str,
+    topic: &TopicName,
+) -> Option<CommittedOffset> {
+    coordinator.stored().group(&GroupId::new(group))?.offset(topic, FIRST).cloned()
 }
 
 #[test]

@@ -55,10 +55,10 @@ mod tests {
         let size = async |body, headroom| {
             read(body, |size| size <= headroom).await.map(|bytes| bytes.len())
         };
-        let of = |bytes| Body::from(vec![0_u8; bytes]);
-        assert_eq!(size(of(BYTES_MAX), usize::MAX).await, Ok(BYTES_MAX));
-        assert_eq!(size(of(BYTES_MAX + 1), usize::MAX).await, Err(Refusal::TooLarge));
-        assert_eq!(size(of(11), 10).await, Err(Refusal::NoHeadroom));
+        let body_of = |bytes| Body::from(vec![0_u8; bytes]);
+        assert_eq!(size(body_of(BYTES_MAX), usize::MAX).await, Ok(BYTES_MAX));
+        assert_eq!(size(body_of(BYTES_MAX + 1), usize::MAX).await, Err(Refusal::TooLarge));
+        assert_eq!(size(body_of(11), 10).await, Err(Refusal::NoHeadroom));
         let silent = Body::from_stream(futures::stream::pending::<std::io::Result<Bytes>>());
         assert_eq!(size(silent, 10).await, Err(Refusal::IncompleteBody));
     }

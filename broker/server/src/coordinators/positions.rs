@@ -176,8 +176,11 @@ fn group(
         let assigned = assigned(&coordinators.node.image(), &classic, &consumers);
         let is_stable =
             classic.state == GroupState::Stable || consumers.state == ConsumerGroupState::Stable;
-        let assigned_topics =
-            assigned.iter().filter(|_| is_stable).map(|of| of.topic.clone()).collect();
+        let assigned_topics = assigned
+            .iter()
+            .filter(|_| is_stable)
+            .map(|partition| partition.topic.clone())
+            .collect();
         let mut positions = positions(fetched);
         add_uncommitted(&mut positions, assigned);
         Some((
@@ -244,7 +247,9 @@ fn assigned(
     let of_consumers = owned.filter_map(|&(id, partition)| {
         Some(TopicPartition { topic: image.topics().by_id(id)?.name.clone(), partition })
     });
-    let exists = |of: &TopicPartition| image.partition(&of.topic, of.partition).is_some();
+    let exists = |topic_partition: &TopicPartition| {
+        image.partition(&topic_partition.topic, topic_partition.partition).is_some()
+    };
     of_classic.filter(exists).chain(of_consumers).collect()
 }
 
@@ -253,9 +258,9 @@ fn add_uncommitted(positions: &mut Vec<Position>, mut assigned: BTreeSet<TopicPa
     for at in &*positions {
         assigned.remove(&TopicPartition { topic: at.topic.clone(), partition: at.partition });
     }
-    positions.extend(assigned.into_iter().map(|of| Position {
+    positions.extend(assigned.into_iter().map(|topic_partition| Position {
         is_committed: false,
-        ..Position::new(of.topic, of.partition, Offset::ZERO)
+        ..Position::new(topic_partition.topic, topic_partition.partition, Offset::ZERO)
     }));
     positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
 }

@@ -52,9 +52,13 @@ impl Partitions {
     }
 
     /// Returns whether a reassignment is adding this replica to the partition.
-    pub(crate) fn is_adding_replica(&self, of: &TopicPartition, replica: NodeId) -> bool {
+    pub(crate) fn is_adding_replica(
+        &self,
+        topic_partition: &TopicPartition,
+        replica: NodeId,
+    ) -> bool {
         let image = self.image();
-        let partition = image.partition(&of.topic, of.partition);
+        let partition = image.partition(&topic_partition.topic, topic_partition.partition);
         partition.is_some_and(|partition| partition.reassignment.adding.contains(&replica))
     }
 

@@ -191,7 +191,9 @@ impl Source {
                 *size = replica.size_bytes.max(*size);
             }
         }
-        largest.retain(|of, _| self.view.topics.get(&of.topic).is_some_and(|one| !one.internal));
+        largest.retain(|partition, _| {
+            self.view.topics.get(&partition.topic).is_some_and(|one| !one.internal)
+        });
         Ok(largest.into_values().fold(0, i64::saturating_add))
     }
 

@@ -174,7 +174,10 @@ async fn check_origin(admin: &Admin, name: &str) -> Result<(), Error> {
 async fn mark_as_read(context: &DemoContext) -> Result<(), Error> {
     let admin = Admin::new(context.client("demo"));
     let log_ends = end_offsets(&admin, LOGS).await?;
-    let commits = log_ends.into_iter().map(|(of, end)| (of, CommittedOffset::at(end))).collect();
+    let commits = log_ends
+        .into_iter()
+        .map(|(partition, end)| (partition, CommittedOffset::at(end)))
+        .collect();
     for group in [indexer::GROUP, counter::GROUP] {
         match admin.commit_offsets(group, &commits).await {
             // The group still has a member, for example that of a demo that was killed. It catches
@@ -202,5 +205,8 @@ async fn end_offsets(admin: &Admin, name: &str) -> Result<BTreeMap<TopicPartitio
     let found = view.topics.get(&topic(name));
     let partitions = Vec::from_iter(found.iter().flat_map(|topic| topic.topic_partitions()));
     let all_bounds = admin.offset_bounds(&partitions).await?;
-    Ok(all_bounds.into_iter().filter_map(|(of, bounds)| Some((of, bounds.end?))).collect())
+    Ok(all_bounds
+        .into_iter()
+        .filter_map(|(partition, bounds)| Some((partition, bounds.end?)))
+        .collect())
 }

@@ -29,8 +29,9 @@ impl std::str::FromStr for PartitionsArg {
 
 impl PartitionsArg {
     /// Returns whether this includes the partition.
-    pub(crate) fn covers(&self, of: &TopicPartition) -> bool {
-        self.topic == of.topic && self.partition.is_none_or(|index| index == of.partition)
+    pub(crate) fn covers(&self, topic_partition: &TopicPartition) -> bool {
+        self.topic == topic_partition.topic
+            && self.partition.is_none_or(|index| index == topic_partition.partition)
     }
 
     /// Returns the partition, unless this is a whole topic.

@@ -54,14 +54,14 @@ async fn delete_records(args: &[String], output: &mut Output) -> Result<(), Stop
     let partitions = hash_order(before.keys().cloned().collect(), partition_hash);
     let reached = client.reach("deleteRecords(api=METADATA)", output).await;
     output.line("Records delete operation completed:");
-    for of in partitions {
+    for partition in partitions {
         let result = match &reached {
-            Ok(()) => delete(&client, &of, before.get(&of).copied().flatten()).await,
+            Ok(()) => delete(&client, &partition, before.get(&partition).copied().flatten()).await,
             Err(exception) => Err(exception.clone()),
         };
         output.line(match result {
-            Ok(start) => format!("partition: {of}\tlow_watermark: {start}"),
-            Err(exception) => format!("partition: {of}\terror: {exception}"),
+            Ok(start) => format!("partition: {partition}\tlow_watermark: {start}"),
+            Err(exception) => format!("partition: {partition}\terror: {exception}"),
         });
     }
     Ok(())
@@ -69,10 +69,10 @@ async fn delete_records(args: &[String], output: &mut Output) -> Result<(), Stop
 
 async fn delete(
     client: &LazyAdmin,
-    of: &TopicPartition,
+    partition: &TopicPartition,
     before: Option<Offset>,
 ) -> Result<Offset, JavaException> {
-    let wanted = BTreeMap::from([(of.clone(), before)]);
+    let wanted = BTreeMap::from([(partition.clone(), before)]);
     let each = client.admin.delete_records(&wanted).await?;
     let found = each.into_iter().map(|(_, deleted)| deleted).next();
     found.unwrap_or(Ok(Offset(-1))).map_err(JavaException::from)
@@ -95,10 +95,14 @@ fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, JavaE
         Ok((json::partition(entry)?, Offset(json::long(json::field(entry, "offset")?)?)))
     };
     let offsets = json::array(list)?.iter().map(read).collect::<Result<Vec<_>, JavaException>>()?;
-    let named: Vec<TopicPartition> = offsets.iter().map(|(of, _)| of.clone()).collect();
+    let named: Vec<TopicPartition> =
+        offsets.iter().map(|(partition, _)| partition.clone()).collect();
     let repeated = duplicates(&named, partition_hash);
     if repeated.is_empty() {
-        return Ok(offsets.into_iter().map(|(of, offset)| (of, Some(offset))).collect());
+        return Ok(offsets
+            .into_iter()
+            .map(|(partition, offset)| (partition, Some(offset)))
+            .collect());
     }
     let repeated = join(&repeated, ",");
     let class = "org.apache.kafka.server.common.AdminCommandFailedException";

@@ -91,13 +91,13 @@ mod tests {
 
     #[test]
     fn an_abbreviation_keeps_the_part_that_differs() {
-        let of = |names: &[&str]| {
+        let abbreviate = |names: &[&str]| {
             let names = BTreeSet::from_iter(names.iter().copied());
             Vec::from_iter(abbreviations(&names, 16).into_values())
         };
-        assert_eq!(of(&["short", "logs.production.nginx.access"]), ["logs.pro….access"]);
+        assert_eq!(abbreviate(&["short", "logs.production.nginx.access"]), ["logs.pro….access"]);
         assert_eq!(
-            of(&["logs.production.eu.nginx.access", "logs.production.us.nginx.access"]),
+            abbreviate(&["logs.production.eu.nginx.access", "logs.production.us.nginx.access"]),
             ["logs.…on.eu.ngi…", "logs.…on.us.ngi…"]
         );
     }

@@ -58,19 +58,19 @@ pub(super) fn widths(
 
 /// Admits the columns by rank, and from the left within a rank.
 fn kept(requirements: &[WidthRequirement], available_width: usize) -> Option<Vec<usize>> {
-    let of = |rank| (0..requirements.len()).filter(move |at| requirements[*at].rank == rank);
+    let with_rank = |rank| (0..requirements.len()).filter(move |at| requirements[*at].rank == rank);
     let all = Vec::from_iter(0..requirements.len());
     if total(requirements, &all, usize::MAX) <= available_width {
         return Some(all);
     }
-    let mut kept = Vec::from_iter(of(Rank::Essential).chain(of(Rank::Problem)));
+    let mut kept = Vec::from_iter(with_rank(Rank::Essential).chain(with_rank(Rank::Problem)));
     if total(requirements, &kept, 0) > available_width {
         return None;
     }
     for (rank, limit) in
         [(Rank::Ordinary, SHRINK_LIMIT_FOR_ORDINARY), (Rank::Minor, SHRINK_LIMIT_FOR_MINOR)]
     {
-        for at in of(rank) {
+        for at in with_rank(rank) {
             kept.push(at);
             if total(requirements, &kept, limit) > available_width {
                 kept.pop();

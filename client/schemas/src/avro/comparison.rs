@@ -183,7 +183,7 @@ impl<'a> Comparison<'a> {
         match matches.first() {
             Some(_) if matches.len() > 1 => Ok(self.report(&Mismatch::Aliases)),
             Some(&&position) => self.at(&[Key("type")], |comparison| {
-                comparison.types(&field.of, &writer.fields[position].of)
+                comparison.types(&field.avro_type, &writer.fields[position].avro_type)
             }),
             None => Ok(field.default.is_some() || self.report(&Mismatch::Default(field))),
         }

@@ -83,21 +83,21 @@ impl<'a> Decoding<'a> {
         self.value(&self.types.root, datum, 0)
     }
 
-    fn value(&mut self, of: &Type, datum: Datum, depth: usize) -> Result<Value, String> {
+    fn value(&mut self, avro_type: &Type, datum: Datum, depth: usize) -> Result<Value, String> {
         if depth > DEPTH_MAX {
             return Err(too_deep());
         }
         self.count_bytes(VALUE_BYTES)?;
-        match (&of.kind, datum) {
+        match (&avro_type.kind, datum) {
             (Kind::Union(branches), Datum::Union(index, datum)) => {
                 self.union(branches, index as usize, *datum, depth)
             }
-            (Kind::Array(of), Datum::Array(items)) => {
-                items.into_iter().map(|item| self.value(of, item, depth + 1)).collect()
+            (Kind::Array(avro_type), Datum::Array(items)) => {
+                items.into_iter().map(|item| self.value(avro_type, item, depth + 1)).collect()
             }
-            (Kind::Map(of), Datum::Map(entries)) => self.map(of, entries, depth),
+            (Kind::Map(avro_type), Datum::Map(entries)) => self.map(avro_type, entries, depth),
             (Kind::Named(id), datum) => self.named(&self.types[*id], datum, depth),
-            (_, datum) => self.scalar(of.logical, datum),
+            (_, datum) => self.scalar(avro_type.logical, datum),
         }
     }
 
@@ -120,22 +120,27 @@ impl<'a> Decoding<'a> {
 
     fn map(
         &mut self,
-        of: &Type,
+        avro_type: &Type,
         entries: HashMap<String, Datum>,
         depth: usize,
     ) -> Result<Value, String> {
         let mut entries = Vec::from_iter(entries);
         entries.sort_by(|(left, _), (right, _)| left.cmp(right));
-        entries.into_iter().map(|(key, datum)| self.entry(key, of, datum, depth)).collect()
+        entries.into_iter().map(|(key, datum)| self.entry(key, avro_type, datum, depth)).collect()
     }
 
-    fn named(&mut self, of: &Definition, datum: Datum, depth: usize) -> Result<Value, String> {
-        match (&of.body, datum) {
+    fn named(
+        &mut self,
+        avro_type: &Definition,
+        datum: Datum,
+        depth: usize,
+    ) -> Result<Value, String> {
+        match (&avro_type.body, datum) {
             (Body::Record(record), Datum::Record(data)) => {
                 let fields = record.fields.iter().zip(data);
                 fields
                     .map(|(field, (_, datum))| {
-                        self.entry(field.name.clone(), &field.of, datum, depth)
+                        self.entry(field.name.clone(), &field.avro_type, datum, depth)
                     })
                     .collect()
             }
@@ -143,19 +148,19 @@ impl<'a> Decoding<'a> {
                 let symbol = choices.symbols.get(index as usize).ok_or(MISMATCH)?;
                 self.count_bytes(symbol.len()).map(|()| symbol.as_str().into())
             }
-            (_, datum) => self.scalar(of.logical, datum),
+            (_, datum) => self.scalar(avro_type.logical, datum),
         }
     }
 
     fn entry(
         &mut self,
         key: String,
-        of: &Type,
+        avro_type: &Type,
         datum: Datum,
         depth: usize,
     ) -> Result<(String, Value), String> {
         self.count_bytes(key.len())?;
-        Ok((key, self.value(of, datum, depth + 1)?))
+        Ok((key, self.value(avro_type, datum, depth + 1)?))
     }
 
     /// A value that does not fit its logical type is shown as its underlying type.

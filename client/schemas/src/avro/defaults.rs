@@ -44,9 +44,9 @@ impl Check<'_> {
 
     fn field(&mut self, record: &Definition, field: &Field) -> Result<(), Invalid> {
         let Some(default) = &field.default else { return Ok(()) };
-        let is_special = matches!(field.of.kind, Kind::Float | Kind::Double)
+        let is_special = matches!(field.avro_type.kind, Kind::Float | Kind::Double)
             && matches!(default.as_str(), Some("NaN" | "Infinity" | "-Infinity"));
-        if is_special || self.fits(&field.of, default, 0)? {
+        if is_special || self.fits(&field.avro_type, default, 0)? {
             return Ok(());
         }
         Err(Invalid::Malformed(format!(
@@ -55,26 +55,30 @@ impl Check<'_> {
             record.name,
             field.name,
             describe(default),
-            self.types.describe(&field.of)
+            self.types.describe(&field.avro_type)
         )))
     }
 
     /// Like Java, it accepts any string for an enum or a fixed type, and any branch of a union.
-    fn fits(&mut self, of: &Type, value: &Value, depth: usize) -> Result<bool, Invalid> {
+    fn fits(&mut self, avro_type: &Type, value: &Value, depth: usize) -> Result<bool, Invalid> {
         self.values += 1;
         if self.values > VALUES_MAX || depth > DEPTH_MAX {
             let why = "the defaults in the schema are too large or too deep. Simplify them";
             return Err(Invalid::TooLarge(why.into()));
         }
-        Ok(match (&of.kind, value) {
+        Ok(match (&avro_type.kind, value) {
             (Kind::Null, Value::Null)
             | (Kind::Boolean, Value::Bool(_))
             | (Kind::Float | Kind::Double, Value::Number(_))
             | (Kind::Bytes | Kind::String, Value::String(_)) => true,
             (Kind::Int, _) => value.as_i64().is_some_and(|number| i32::try_from(number).is_ok()),
             (Kind::Long, _) => value.is_i64(),
-            (Kind::Array(of), Value::Array(items)) => self.all_fit(of, items.iter(), depth)?,
-            (Kind::Map(of), Value::Object(entries)) => self.all_fit(of, entries.values(), depth)?,
+            (Kind::Array(avro_type), Value::Array(items)) => {
+                self.all_fit(avro_type, items.iter(), depth)?
+            }
+            (Kind::Map(avro_type), Value::Object(entries)) => {
+                self.all_fit(avro_type, entries.values(), depth)?
+            }
             (Kind::Union(branches), _) => self.fits_any(branches, value, depth)?,
             (Kind::Named(id), _) => match &self.types[*id].body {
                 Body::Record(record) => {
@@ -88,12 +92,12 @@ impl Check<'_> {
 
     fn all_fit<'v>(
         &mut self,
-        of: &Type,
+        avro_type: &Type,
         values: impl Iterator<Item = &'v Value>,
         depth: usize,
     ) -> Result<bool, Invalid> {
         for value in values {
-            if !self.fits(of, value, depth + 1)? {
+            if !self.fits(avro_type, value, depth + 1)? {
                 return Ok(false);
             }
         }
@@ -124,7 +128,7 @@ impl Check<'_> {
             // Looking up a long name takes as long as checking several values.
             self.values += field.name.len() / 64;
             match value.get(&field.name).or(field.default.as_ref()) {
-                Some(value) if self.fits(&field.of, value, depth + 1)? => {}
+                Some(value) if self.fits(&field.avro_type, value, depth + 1)? => {}
                 _ => return Ok(false),
             }
         }

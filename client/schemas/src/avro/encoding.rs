@@ -80,35 +80,35 @@ enum Failure {
 }
 
 impl Encoding<'_> {
-    fn value(&mut self, of: &Type, value: &Value, depth: usize) -> Result<(), Failure> {
+    fn value(&mut self, avro_type: &Type, value: &Value, depth: usize) -> Result<(), Failure> {
         if depth > DEPTH_MAX {
             return Err(Failure::TooDeep);
         }
         self.count_bytes(VALUE_BYTES + value.as_str().map_or(0, str::len))?;
-        match (&of.kind, value) {
-            (Kind::Union(branches), _) => self.union(of, branches, value, depth),
-            (Kind::Array(of), Value::Array(items)) => self.array(of, items, depth),
-            (Kind::Map(of), Value::Object(entries)) => self.map(of, entries, depth),
-            (Kind::Named(id), _) => self.named(of, &self.types[*id], value, depth),
-            _ => self.primitive(of, value).ok_or_else(|| self.mismatch(of, value)),
+        match (&avro_type.kind, value) {
+            (Kind::Union(branches), _) => self.union(avro_type, branches, value, depth),
+            (Kind::Array(avro_type), Value::Array(items)) => self.array(avro_type, items, depth),
+            (Kind::Map(avro_type), Value::Object(entries)) => self.map(avro_type, entries, depth),
+            (Kind::Named(id), _) => self.named(avro_type, &self.types[*id], value, depth),
+            _ => self.primitive(avro_type, value).ok_or_else(|| self.mismatch(avro_type, value)),
         }
     }
 
-    fn primitive(&mut self, of: &Type, value: &Value) -> Option<()> {
+    fn primitive(&mut self, avro_type: &Type, value: &Value) -> Option<()> {
         let out = &mut self.out;
-        match of.kind {
+        match avro_type.kind {
             Kind::Null => value.as_null()?,
             Kind::Boolean => out.push(value.as_bool()?.into()),
             Kind::Int => {
-                varint::write_i32(out, scalar::integer(value, of.logical)?.try_into().ok()?)
+                varint::write_i32(out, scalar::integer(value, avro_type.logical)?.try_into().ok()?)
             }
-            Kind::Long => varint::write_i64(out, scalar::integer(value, of.logical)?),
+            Kind::Long => varint::write_i64(out, scalar::integer(value, avro_type.logical)?),
             Kind::Float => out.extend(scalar::float(value)?.to_le_bytes()),
             Kind::Double => out.extend(scalar::double(value)?.to_le_bytes()),
             Kind::String => self.write_bytes(value.as_str()?.as_bytes()),
-            Kind::Bytes => {
-                self.bytes(value, of.logical, None).map(|content| self.write_bytes(&content))?
-            }
+            Kind::Bytes => self
+                .bytes(value, avro_type.logical, None)
+                .map(|content| self.write_bytes(&content))?,
             _ => return None,
         }
         Some(())
@@ -116,7 +116,7 @@ impl Encoding<'_> {
 
     fn named(
         &mut self,
-        of: &Type,
+        avro_type: &Type,
         definition: &Definition,
         value: &Value,
         depth: usize,
@@ -133,10 +133,10 @@ impl Encoding<'_> {
                 let bytes = self.bytes(value, definition.logical, Some(*size));
                 let bytes = bytes
                     .filter(|content| content.len() == *size)
-                    .ok_or_else(|| self.mismatch(of, value))?;
+                    .ok_or_else(|| self.mismatch(avro_type, value))?;
                 self.out.extend(bytes);
             }
-            _ => return Err(self.mismatch(of, value)),
+            _ => return Err(self.mismatch(avro_type, value)),
         }
         Ok(())
     }
@@ -159,8 +159,8 @@ impl Encoding<'_> {
         for field in &record.fields {
             self.count_bytes(field.name.len())?;
             let written = match (entries.get(&field.name), &field.default) {
-                (Some(value), _) => self.value(&field.of, value, depth + 1),
-                (None, Some(default)) => self.default(&field.of, default, depth + 1),
+                (Some(value), _) => self.value(&field.avro_type, value, depth + 1),
+                (None, Some(default)) => self.default(&field.avro_type, default, depth + 1),
                 (None, None) => Err(self.fail("the field is missing, and has no default".into())),
             };
             written.map_err(|failure| failure.under(&field.name))?;
@@ -168,17 +168,18 @@ impl Encoding<'_> {
         Ok(())
     }
 
-    fn default(&mut self, of: &Type, default: &Value, depth: usize) -> Result<(), Failure> {
+    fn default(&mut self, avro_type: &Type, default: &Value, depth: usize) -> Result<(), Failure> {
         let was_default = mem::replace(&mut self.is_default, true);
-        let written = self.value(of, default, depth);
+        let written = self.value(avro_type, default, depth);
         self.is_default = was_default;
         written
     }
 
-    fn array(&mut self, of: &Type, items: &[Value], depth: usize) -> Result<(), Failure> {
+    fn array(&mut self, avro_type: &Type, items: &[Value], depth: usize) -> Result<(), Failure> {
         self.begin_block(items.len());
         for (index, item) in items.iter().enumerate() {
-            self.value(of, item, depth + 1).map_err(|failure| failure.under(&index.to_string()))?;
+            self.value(avro_type, item, depth + 1)
+                .map_err(|failure| failure.under(&index.to_string()))?;
         }
         self.write_count(0);
         Ok(())
@@ -186,7 +187,7 @@ impl Encoding<'_> {
 
     fn map(
         &mut self,
-        of: &Type,
+        avro_type: &Type,
         entries: &Map<String, Value>,
         depth: usize,
     ) -> Result<(), Failure> {
@@ -194,7 +195,7 @@ impl Encoding<'_> {
         for (key, value) in entries {
             self.count_bytes(key.len())?;
             self.write_bytes(key.as_bytes());
-            self.value(of, value, depth + 1).map_err(|failure| failure.under(key))?;
+            self.value(avro_type, value, depth + 1).map_err(|failure| failure.under(key))?;
         }
         self.write_count(0);
         Ok(())
@@ -204,7 +205,7 @@ impl Encoding<'_> {
     /// names.
     fn union(
         &mut self,
-        of: &Type,
+        avro_type: &Type,
         branches: &[Type],
         value: &Value,
         depth: usize,
@@ -227,7 +228,7 @@ impl Encoding<'_> {
             }
             self.out.truncate(start);
         }
-        Err(last.filter(|_| is_branch_clear).unwrap_or_else(|| self.mismatch(of, value)))
+        Err(last.filter(|_| is_branch_clear).unwrap_or_else(|| self.mismatch(avro_type, value)))
     }
 
     /// Returns the branch and the content of `{"type": value}`. A type may be named without its
@@ -271,10 +272,10 @@ impl Encoding<'_> {
         self.out.extend(bytes);
     }
 
-    fn mismatch(&mut self, of: &Type, value: &Value) -> Failure {
+    fn mismatch(&mut self, avro_type: &Type, value: &Value) -> Failure {
         self.fail(format!(
             "expected {}, but found {}",
-            expectation(self.types, of),
+            expectation(self.types, avro_type),
             scalar::describe(value)
         ))
     }
@@ -303,16 +304,19 @@ fn branch_rank(types: &Types, branch: &Type) -> u8 {
 }
 
 /// Describes the values of a type.
-fn expectation(types: &Types, of: &Type) -> String {
-    let Kind::Named(id) = of.kind else {
-        return of.logical.and_then(Logical::example).unwrap_or_else(|| types.describe(of));
+fn expectation(types: &Types, avro_type: &Type) -> String {
+    let Kind::Named(id) = avro_type.kind else {
+        return avro_type
+            .logical
+            .and_then(Logical::example)
+            .unwrap_or_else(|| types.describe(avro_type));
     };
     types[id].logical.and_then(Logical::example).unwrap_or_else(|| match &types[id].body {
         Body::Enum(choices) => {
             format!("one of {}", list(choices.symbols.iter().map(String::as_str)))
         }
         Body::Fixed(size) => format!("{size} bytes, in hexadecimal after 0x"),
-        Body::Record(_) => types.describe(of),
+        Body::Record(_) => types.describe(avro_type),
     })
 }
 

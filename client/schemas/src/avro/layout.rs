@@ -55,8 +55,8 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    fn any(&mut self, of: &Type) -> AvroResult<Schema> {
-        Ok(match &of.kind {
+    fn any(&mut self, avro_type: &Type) -> AvroResult<Schema> {
+        Ok(match &avro_type.kind {
             Kind::Null => Schema::Null,
             Kind::Boolean => Schema::Boolean,
             Kind::Int => Schema::Int,
@@ -85,7 +85,7 @@ impl Builder<'_> {
             Body::Record(record) => {
                 let mut fields = Vec::new();
                 for (position, field) in record.fields.iter().enumerate() {
-                    let schema = self.any(&field.of)?;
+                    let schema = self.any(&field.avro_type)?;
                     fields.push(
                         RecordField::builder().name(position.to_string()).schema(schema).build(),
                     );

@@ -59,7 +59,7 @@ impl Mismatch<'_> {
             Self::Symbols(..) => ("MISSING_ENUM_SYMBOLS", Some("symbols")),
             // An enum's default does not stand in for the field's, but Java then reports another
             // kind.
-            Self::Default(field) if is_enum_with_default(reader, &field.of) => {
+            Self::Default(field) if is_enum_with_default(reader, &field.avro_type) => {
                 ("TYPE_MISMATCH", Some("type"))
             }
             Self::Default(_) => ("READER_FIELD_MISSING_DEFAULT_VALUE", None),
@@ -106,8 +106,8 @@ impl Mismatch<'_> {
     }
 }
 
-fn is_enum_with_default(types: &Types, of: &Type) -> bool {
-    let Kind::Named(id) = of.kind else { return false };
+fn is_enum_with_default(types: &Types, avro_type: &Type) -> bool {
+    let Kind::Named(id) = avro_type.kind else { return false };
     matches!(types[id].body, Body::Enum(Enum { default: Some(_), .. }))
 }
 

@@ -183,15 +183,15 @@ impl Parser {
     }
 
     fn field(&mut self, json: &Value, name: &str, namespace: &str) -> Result<Field, Invalid> {
-        let of = self.any(attribute(json, "type")?, namespace)?;
+        let avro_type = self.any(attribute(json, "type")?, namespace)?;
         Ok(Field {
             name: name.into(),
             doc: json["doc"].as_str().map(str::to_owned),
-            default: json.get("default").map(|default| default_of(&of, default)),
+            default: json.get("default").map(|default| default_of(&avro_type, default)),
             order: order(json)?,
             aliases: distinct(texts(json, "aliases")?.into_iter().map(str::to_owned).collect()),
             properties: properties(json, FIELD_ATTRIBUTES),
-            of,
+            avro_type,
         })
     }
 
@@ -263,9 +263,9 @@ fn order(field: &Value) -> Result<Option<&'static str>, Invalid> {
 }
 
 /// Returns a field's default. Java turns the text of a floating-point number into the number.
-fn default_of(of: &Type, default: &Value) -> Value {
+fn default_of(avro_type: &Type, default: &Value) -> Value {
     let number = default.as_str().and_then(|text| text.parse::<f64>().ok());
-    match (&of.kind, number) {
+    match (&avro_type.kind, number) {
         (Kind::Float | Kind::Double, Some(number)) if number.is_finite() => number.into(),
         _ => default.clone(),
     }

@@ -210,7 +210,8 @@ fn a_datum_is_decoded_to_plain_json() {
 
 #[test]
 fn values_have_the_specified_bytes_and_are_decoded_again() {
-    let logical = |of: &str, name: &str| format!(r#"{{"type":"{of}","logicalType":"{name}"}}"#);
+    let logical =
+        |avro_type: &str, name: &str| format!(r#"{{"type":"{avro_type}","logicalType":"{name}"}}"#);
     let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}"#;
     let wide = r#"{"type":"fixed","name":"D","size":3,"logicalType":"decimal","precision":4}"#;
     let uuid = r#"{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}"#;
@@ -275,7 +276,7 @@ fn a_value_that_does_not_fit_is_refused_with_its_path() {
 
 #[test]
 fn a_time_is_refused_if_a_part_of_it_would_be_lost() {
-    for (of, name, text) in [
+    for (avro_type, name, text) in [
         ("long", "local-timestamp-millis", "1970-01-01T00:00:00+02:00"),
         ("long", "local-timestamp-millis", "1970-01-01T00:00:00[Asia/Tokyo]"),
         ("long", "timestamp-millis", "2016-12-31T23:59:60Z"),
@@ -285,8 +286,8 @@ fn a_time_is_refused_if_a_part_of_it_would_be_lost() {
         ("int", "date", "1970-01-01T00:00:00-02:00"),
         ("int", "date", "1970-01-01T12:00:00"),
     ] {
-        let of = schema(&json!({"type": of, "logicalType": name}).to_string());
-        assert!(of.encode(&json!(text)).is_err_and(|why| why.contains("such as")), "{text}");
+        let parsed = schema(&json!({"type": avro_type, "logicalType": name}).to_string());
+        assert!(parsed.encode(&json!(text)).is_err_and(|why| why.contains("such as")), "{text}");
     }
 }
 
@@ -371,7 +372,9 @@ fn hostile_schemas_exhaust_neither_the_stack_nor_the_memory() {
 
 #[test]
 fn a_comparison_has_at_most_100_reasons() {
-    let wide = |of| record("R", &Vec::from_iter((0..200).map(|n| format!(r#"f{n}: "{of}""#))));
+    let wide = |avro_type| {
+        record("R", &Vec::from_iter((0..200).map(|n| format!(r#"f{n}: "{avro_type}""#))))
+    };
     assert_eq!(compare(&wide("int"), &wide("long")).map(|it| it.len()), Ok(100));
 }
 
@@ -384,9 +387,9 @@ proptest! {
 
     #[test]
     fn any_timestamp_is_decoded_again(number: i64, shift in 0..64, unit in "millis|micros|nanos") {
-        let of = schema(&format!(r#"{{"type":"long","logicalType":"timestamp-{unit}"}}"#));
-        let bytes = of.encode(&json!(number >> shift)).expect("a long");
-        prop_assert_eq!(of.encode(&of.decode(&bytes).expect("a long")), Ok(bytes));
+        let parsed = schema(&format!(r#"{{"type":"long","logicalType":"timestamp-{unit}"}}"#));
+        let bytes = parsed.encode(&json!(number >> shift)).expect("a long");
+        prop_assert_eq!(parsed.encode(&parsed.decode(&bytes).expect("a long")), Ok(bytes));
     }
 }
 

@@ -77,23 +77,25 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn any(&mut self, of: &Type, namespace: &str, depth: usize) -> Result<Value, Invalid> {
+    fn any(&mut self, avro_type: &Type, namespace: &str, depth: usize) -> Result<Value, Invalid> {
         if depth > DEPTH_MAX {
             return Err(too_deep());
         }
-        let mut inner = |of| self.any(of, namespace, depth + 1);
-        let content = match &of.kind {
+        let mut inner = |avro_type| self.any(avro_type, namespace, depth + 1);
+        let content = match &avro_type.kind {
             Kind::Union(branches) => return branches.iter().map(inner).collect(),
             Kind::Array(items) => Some(("items".into(), inner(items)?)),
             Kind::Map(values) => Some(("values".into(), inner(values)?)),
             Kind::Named(id) => return self.named(*id, namespace, depth),
-            primitive if of.properties.is_empty() => return Ok(primitive.type_name().into()),
+            primitive if avro_type.properties.is_empty() => {
+                return Ok(primitive.type_name().into());
+            }
             _ => None,
         };
         let mut object = Object::new();
-        put(&mut object, "type", of.kind.type_name());
+        put(&mut object, "type", avro_type.kind.type_name());
         object.extend(content);
-        object.extend(self.properties(&of.properties, of.logical));
+        object.extend(self.properties(&avro_type.properties, avro_type.logical));
         Ok(object.into())
     }
 
@@ -156,12 +158,12 @@ impl<'a> Writer<'a> {
     fn field(&mut self, field: &Field, namespace: &str, depth: usize) -> Result<Value, Invalid> {
         let mut default = field.default.clone();
         if let Some(default) = default.as_mut().filter(|_| self.is_normalized) {
-            self.normalize_numbers(&field.of, default);
+            self.normalize_numbers(&field.avro_type, default);
             default.sort_all_objects();
         }
         let mut object = Object::new();
         put(&mut object, "name", field.name.as_str());
-        put(&mut object, "type", self.any(&field.of, namespace, depth + 1)?);
+        put(&mut object, "type", self.any(&field.avro_type, namespace, depth + 1)?);
         put_some(&mut object, "doc", field.doc.as_deref());
         put_some(&mut object, "default", default);
         put_some(&mut object, "order", field.order);
@@ -171,8 +173,8 @@ impl<'a> Writer<'a> {
     }
 
     /// Gives the floating-point numbers in a default a fraction, and the precision of their types.
-    fn normalize_numbers(&self, of: &Type, default: &mut Value) {
-        match (&of.kind, &mut *default) {
+    fn normalize_numbers(&self, avro_type: &Type, default: &mut Value) {
+        match (&avro_type.kind, &mut *default) {
             (Kind::Double, Value::Number(number)) => *default = number.as_f64().into(),
             (Kind::Float, Value::Number(number)) => {
                 let rounded =
@@ -184,21 +186,21 @@ impl<'a> Writer<'a> {
             (Kind::Union(branches), _) if !branches.is_empty() => {
                 self.normalize_numbers(&branches[0], default)
             }
-            (Kind::Array(of), Value::Array(items)) => {
+            (Kind::Array(avro_type), Value::Array(items)) => {
                 for item in items {
-                    self.normalize_numbers(of, item);
+                    self.normalize_numbers(avro_type, item);
                 }
             }
-            (Kind::Map(of), Value::Object(entries)) => {
+            (Kind::Map(avro_type), Value::Object(entries)) => {
                 for value in entries.values_mut() {
-                    self.normalize_numbers(of, value);
+                    self.normalize_numbers(avro_type, value);
                 }
             }
             (Kind::Named(id), Value::Object(entries)) => {
                 let Body::Record(record) = &self.types[*id].body else { return };
                 for (key, value) in entries {
                     if let Some(&position) = record.positions.get(key) {
-                        self.normalize_numbers(&record.fields[position].of, value);
+                        self.normalize_numbers(&record.fields[position].avro_type, value);
                     }
                 }
             }

@@ -79,7 +79,7 @@ pub(super) struct Record {
 #[derive(Debug)]
 pub(super) struct Field {
     pub(super) name: String,
-    pub(super) of: Type,
+    pub(super) avro_type: Type,
     pub(super) doc: Option<String>,
     pub(super) default: Option<Value>,
     /// The sort order, unless it is `ascending`.
@@ -97,16 +97,16 @@ pub(super) struct Enum {
 
 impl Types {
     /// Returns the name of a type, as Avro's JSON encoding names a union's branch.
-    pub(super) fn label(&self, of: &Type) -> &str {
-        match of.kind {
+    pub(super) fn label(&self, avro_type: &Type) -> &str {
+        match avro_type.kind {
             Kind::Named(id) => self[id].name.full(),
-            _ => of.kind.type_name(),
+            _ => avro_type.kind.type_name(),
         }
     }
 
     /// Describes a type for a message, with the branches of a small union.
-    pub(super) fn describe(&self, of: &Type) -> String {
-        match &of.kind {
+    pub(super) fn describe(&self, avro_type: &Type) -> String {
+        match &avro_type.kind {
             Kind::Union(branches) => {
                 format!("[{}]", list(branches.iter().map(|branch| self.label(branch))))
             }
@@ -169,8 +169,8 @@ impl Body {
 /// Two definitions of a field may differ in their documentation and their aliases.
 impl PartialEq for Field {
     fn eq(&self, other: &Self) -> bool {
-        (&self.name, &self.of, &self.default, self.order, &self.properties)
-            == (&other.name, &other.of, &other.default, other.order, &other.properties)
+        (&self.name, &self.avro_type, &self.default, self.order, &self.properties)
+            == (&other.name, &other.avro_type, &other.default, other.order, &other.properties)
     }
 }
 

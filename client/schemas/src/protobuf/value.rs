@@ -100,9 +100,9 @@ fn check_nesting(value: &Json, depth: usize) -> Result<(), String> {
 }
 
 /// The library drops the digits after the ninth, and has no second 60.
-fn check_timestamps(of: &MessageDescriptor, value: &Json) -> Result<(), String> {
+fn check_timestamps(descriptor: &MessageDescriptor, value: &Json) -> Result<(), String> {
     match value {
-        Json::String(text) if of.full_name() == "google.protobuf.Timestamp" => {
+        Json::String(text) if descriptor.full_name() == "google.protobuf.Timestamp" => {
             let fraction = text.split_once('.').map_or("", |(_, fraction)| fraction);
             if text.contains(":60") || fraction.bytes().take_while(u8::is_ascii_digit).count() > 9 {
                 return Err(format!(
@@ -111,10 +111,12 @@ fn check_timestamps(of: &MessageDescriptor, value: &Json) -> Result<(), String> 
             }
             Ok(())
         }
-        Json::Array(items) => items.iter().try_for_each(|item| check_timestamps(of, item)),
+        Json::Array(items) => items.iter().try_for_each(|item| check_timestamps(descriptor, item)),
         Json::Object(fields) => fields.iter().try_for_each(|(key, value)| {
-            let name = if of.is_map_entry() { "value" } else { key };
-            let field = of.get_field_by_json_name(name).or_else(|| of.get_field_by_name(name));
+            let name = if descriptor.is_map_entry() { "value" } else { key };
+            let field = descriptor
+                .get_field_by_json_name(name)
+                .or_else(|| descriptor.get_field_by_name(name));
             match field.map(|field| field.kind()) {
                 Some(Kind::Message(inner)) => check_timestamps(&inner, value),
                 _ => Ok(()),

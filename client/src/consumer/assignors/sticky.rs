@@ -57,8 +57,10 @@ pub(super) fn assign(
 fn owners(members: &[&Member], all: &BTreeSet<TopicPartition>) -> BTreeMap<TopicPartition, usize> {
     let mut claims: BTreeMap<&TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
     for (index, member) in members.iter().enumerate() {
-        let wanted =
-            member.owned.iter().filter(|of| all.contains(*of) && member.subscribes_to(&of.topic));
+        let wanted = member
+            .owned
+            .iter()
+            .filter(|partition| all.contains(*partition) && member.subscribes_to(&partition.topic));
         for partition in wanted {
             let claim = claims.entry(partition).or_insert((member.generation, Some(index)));
             if claim.1 == Some(index) {
@@ -156,10 +158,11 @@ mod tests {
     fn a_partition_claimed_twice_stays_with_the_newer_generation() {
         let mut old = member("a", &["t"]);
         let mut new = member("b", &["t"]);
-        let of = partitions(&TopicName::new("t").expect("legal"), 1).collect::<Vec<_>>();
-        old.owned = of.clone();
+        let all_partitions =
+            partitions(&TopicName::new("t").expect("legal"), 1).collect::<Vec<_>>();
+        old.owned = all_partitions.clone();
         old.generation = 3;
-        new.owned = of;
+        new.owned = all_partitions;
         new.generation = 4;
         let members = [&old, &new];
         let all = new.owned.iter().cloned().collect();

@@ -163,8 +163,8 @@ impl Sender {
         let closed = self.shared.closed.load(Ordering::Acquire);
         let State { batches, transaction, .. } = &mut *state;
         let of_transaction = transaction.as_ref().and_then(Transaction::identity);
-        let is_registered = |of: &TopicPartition| {
-            transaction.as_ref().is_none_or(|transaction| transaction.has(of))
+        let is_registered = |topic_partition: &TopicPartition| {
+            transaction.as_ref().is_none_or(|transaction| transaction.has(topic_partition))
         };
         let context = SendContext {
             leader: &leader,
@@ -357,7 +357,9 @@ impl Sender {
             Err(error) => error,
         };
         let view = self.shared.cluster.view();
-        let led = |of: &TopicPartition| view.partition(of).and_then(|p| p.leader) == Some(node);
+        let led = |partition: &TopicPartition| {
+            view.partition(partition).and_then(|p| p.leader) == Some(node)
+        };
         if error.is_retriable() {
             self.shared.state.lock().batches.record_blocked(led, &error);
             self.refresh(Duration::ZERO, Vec::new());

@@ -81,7 +81,7 @@ impl Sender {
         let current = state.transaction.as_mut().filter(|known| known.identity() == Some(by));
         let Some(transaction) = current else { return };
         let Err(error) = result else { return transaction.added(partitions) };
-        let unsent = state.abandon(|of| partitions.contains(of), &error);
+        let unsent = state.abandon(|partition| partitions.contains(partition), &error);
         drop(state);
         self.shared.fail(unsent, &error);
     }

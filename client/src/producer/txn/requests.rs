@@ -55,7 +55,9 @@ impl Coordinator<'_> {
         identity: Identity,
         partitions: &[TopicPartition],
     ) -> Result<(), Error> {
-        let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+        let indexes = partitions
+            .iter()
+            .map(|topic_partition| (topic_partition, topic_partition.partition.get()));
         let topics = by_topic(indexes, |name, partitions| {
             AddPartitionsToTxnTopic::default().with_name(name).with_partitions(partitions)
         });
@@ -175,13 +177,13 @@ async fn call<R: Call>(
 }
 
 fn topics(offsets: &Committed) -> Vec<TxnOffsetCommitRequestTopic> {
-    let partitions = offsets.iter().map(|(of, committed)| {
+    let partitions = offsets.iter().map(|(topic_partition, committed)| {
         let partition = TxnOffsetCommitRequestPartition::default()
-            .with_partition_index(of.partition.get())
+            .with_partition_index(topic_partition.partition.get())
             .with_committed_offset(committed.offset.get())
             .with_committed_leader_epoch(committed.leader_epoch.get())
             .with_committed_metadata(Some(text(&committed.metadata)));
-        (of, partition)
+        (topic_partition, partition)
     });
     by_topic(partitions, |name, partitions| {
         TxnOffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)

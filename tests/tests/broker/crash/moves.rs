@@ -18,27 +18,27 @@ const LIMIT: Duration = Duration::from_secs(60);
 #[tokio::test]
 async fn a_throttled_move_survives_restarts_and_ends_when_the_throttle_is_removed() {
     let mut disks = TwoDisks::start();
-    let of = disks.begin_slow_move().await;
+    let partition = disks.begin_slow_move().await;
     disks.broker.kill();
     disks.broker.restart().expect("the broker recovers");
     disks.broker.stop().expect("a clean shutdown");
     disks.broker.restart().expect("the broker restarts");
-    assert_eq!(disks.replica_states(&of).await, [Some(false), Some(true)]);
+    assert_eq!(disks.replica_states(&partition).await, [Some(false), Some(true)]);
     disks.throttle(ConfigChange::Delete).await;
-    disks.await_only_in(&of, 1).await;
-    disks.assert_complete(&of).await;
+    disks.await_only_in(&partition, 1).await;
+    disks.assert_complete(&partition).await;
 }
 
 #[tokio::test]
 async fn a_move_to_the_current_dir_cancels_the_move_permanently() {
     let mut disks = TwoDisks::start();
-    let of = disks.begin_slow_move().await;
-    assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, None);
+    let partition = disks.begin_slow_move().await;
+    assert_eq!(disks.start_move(&partition, &disks.dirs[0]).await, None);
     disks.broker.kill();
     disks.broker.restart().expect("the broker recovers");
-    assert_eq!(disks.replica_states(&of).await, [Some(false), None]);
-    disks.await_only_in(&of, 0).await;
-    disks.assert_complete(&of).await;
+    assert_eq!(disks.replica_states(&partition).await, [Some(false), None]);
+    disks.await_only_in(&partition, 0).await;
+    disks.assert_complete(&partition).await;
 }
 
 #[tokio::test]
@@ -46,18 +46,21 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
     let disks = TwoDisks::start();
     disks.begin_slow_move().await;
     let topic = disks.client().create(NewTopic::new("queued").partitions(1)).await;
-    let of = partition(&topic.expect("a topic"), 0);
-    disks.await_only_in(&of, 1).await;
-    assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, None);
-    assert_eq!(disks.subdirs(&of).len(), 2);
+    let topic_partition = partition(&topic.expect("a topic"), 0);
+    disks.await_only_in(&topic_partition, 1).await;
+    assert_eq!(disks.start_move(&topic_partition, &disks.dirs[0]).await, None);
+    assert_eq!(disks.subdirs(&topic_partition).len(), 2);
     disks
         .admin()
-        .delete_topics(std::slice::from_ref(&of.topic))
+        .delete_topics(std::slice::from_ref(&topic_partition.topic))
         .await
         .expect("the topic is deleted");
     let is_trash = |path: &std::path::PathBuf| path.to_string_lossy().ends_with("-trash");
-    let is_gone =
-        || (disks.subdirs(&of).len() <= 1 && disks.subdirs(&of).iter().all(is_trash)).then_some(());
+    let is_gone = || {
+        (disks.subdirs(&topic_partition).len() <= 1
+            && disks.subdirs(&topic_partition).iter().all(is_trash))
+        .then_some(())
+    };
     wait::until("the copy to be removed, and the replica to be in the trash", LIMIT, is_gone)
         .expect("in time");
 }
@@ -65,13 +68,15 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
 #[tokio::test]
 async fn an_unfinished_copy_never_replaces_an_original_that_was_lost() {
     let mut disks = TwoDisks::start();
-    let of = disks.begin_slow_move().await;
+    let partition = disks.begin_slow_move().await;
     disks.broker.kill();
-    fs::remove_dir_all(disks.dirs[0].join(of.to_string())).expect("the original is deleted");
+    fs::remove_dir_all(disks.dirs[0].join(partition.to_string())).expect("the original is deleted");
     disks.broker.restart().expect("the broker starts");
     let output = disks.broker.child().output();
     assert!(output.contains("records of these replicas are missing"), "{output}");
-    assert!(disks.subdirs(&of).iter().any(|path| path.to_string_lossy().ends_with("-stray")));
+    assert!(
+        disks.subdirs(&partition).iter().any(|path| path.to_string_lossy().ends_with("-stray"))
+    );
 }
 
 #[tokio::test]
@@ -79,13 +84,13 @@ async fn a_replica_is_created_in_the_dir_that_was_requested_for_it_earlier() {
     let disks = TwoDisks::start();
     let topic = TopicName::new("later").expect("a valid name");
     let partitions = [0, 1, 2].map(|index| partition(&topic, index));
-    for of in &partitions {
-        let error = disks.start_move(of, &disks.dirs[1]).await;
+    for topic_partition in &partitions {
+        let error = disks.start_move(topic_partition, &disks.dirs[1]).await;
         assert_eq!(error, Some(ErrorCode::UnknownTopicOrPartition));
     }
     disks.client().create(NewTopic::new("later").partitions(3)).await.expect("the topic");
-    for of in &partitions {
-        disks.await_only_in(of, 1).await;
+    for topic_partition in &partitions {
+        disks.await_only_in(topic_partition, 1).await;
     }
 }
 
@@ -94,23 +99,33 @@ async fn an_impossible_move_is_rejected_and_leaves_nothing_behind() {
     let mut disks = TwoDisks::start();
     let long = disks.client().create(NewTopic::new("l".repeat(249)).partitions(1)).await;
     let long = partition(&long.expect("a topic"), 0);
-    let of = partition(
+    let topic_partition = partition(
         &disks.client().create(NewTopic::new("t").partitions(1)).await.expect("a topic"),
         0,
     );
-    disks.await_only_in(&of, 1).await;
-    assert_eq!(disks.start_move(&of, Path::new("/etc")).await, Some(ErrorCode::LogDirNotFound));
+    disks.await_only_in(&topic_partition, 1).await;
+    assert_eq!(
+        disks.start_move(&topic_partition, Path::new("/etc")).await,
+        Some(ErrorCode::LogDirNotFound)
+    );
     assert_eq!(
         disks.start_move(&long, &disks.dirs[1]).await,
         Some(ErrorCode::InvalidTopicException)
     );
 
-    disks.client().write([Record::new(of.topic.clone(), "x")]).await.expect("a record");
+    disks
+        .client()
+        .write([Record::new(topic_partition.topic.clone(), "x")])
+        .await
+        .expect("a record");
     disks.broker.stop().expect("a clean shutdown");
     let reserve_everything = |properties: &mut Properties| {
         properties.set("storage.min.free.bytes", &i64::MAX.to_string());
     };
     disks.broker.restart_with(reserve_everything).expect("the broker restarts");
-    assert_eq!(disks.start_move(&of, &disks.dirs[0]).await, Some(ErrorCode::KafkaStorageError));
-    disks.await_only_in(&of, 1).await;
+    assert_eq!(
+        disks.start_move(&topic_partition, &disks.dirs[0]).await,
+        Some(ErrorCode::KafkaStorageError)
+    );
+    disks.await_only_in(&topic_partition, 1).await;
 }

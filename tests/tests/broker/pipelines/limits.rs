@@ -69,12 +69,12 @@ async fn a_topic_shrinks_to_its_budget() {
     pipeline.run("topic create logs -c retention.topic.bytes=5MB");
     pipeline.write("logs", 100, 100_000).await;
     let client = pipeline.client();
-    let of = partition(&name("logs"), 0);
+    let topic_partition = partition(&name("logs"), 0);
     wait::until_slowly("the budget", LIMIT, || {
         (pipeline.run("topic consume logs -n 1 -f %o") != "0").then_some(())
     })
     .expect("it applies");
-    let (start, end) = client.offset_bounds(&of).await.expect("the offset bounds");
+    let (start, end) = client.offset_bounds(&topic_partition).await.expect("the offset bounds");
     assert!((50..=61).contains(&(end - start)), "{start}..{end}");
 }
 

@@ -256,12 +256,12 @@ async fn every_member_gets_work_and_every_record_is_accepted_once() {
             );
         }
         for _ in 0..3_000 {
-            let (member, of, offset) = tokio::time::timeout(LIMIT, accepted.recv())
+            let (member, partition, offset) = tokio::time::timeout(LIMIT, accepted.recv())
                 .await
                 .ok()
                 .flatten()
                 .expect("a record");
-            assert!(seen.insert((of, offset)));
+            assert!(seen.insert((partition, offset)));
             busy.insert(member);
         }
     }

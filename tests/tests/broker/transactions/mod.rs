@@ -19,8 +19,8 @@ const PARTITIONS: i32 = 4;
 
 /// Sends one record to each partition.
 async fn send(producer: &Producer, topic: &TopicName, value: &'static str) -> Result<(), Error> {
-    for of in partitions_of(topic, PARTITIONS) {
-        let record = Record::new(of.topic, value).partition(of.partition);
+    for topic_partition in partitions_of(topic, PARTITIONS) {
+        let record = Record::new(topic_partition.topic, value).partition(topic_partition.partition);
         drop(producer.send(record).await?);
     }
     Ok(())
@@ -55,9 +55,9 @@ async fn aborts_commits_and_is_fenced(version: i16) {
         }
     }
     let read = client.read_as(&coins, PARTITIONS, Isolation::ReadCommitted).await;
-    for (of, records) in read.expect("the topic is read") {
+    for (topic_partition, records) in read.expect("the topic is read") {
         let values: Vec<_> = records.iter().filter_map(|record| record.value.as_deref()).collect();
-        assert_eq!(values, [b"first".as_slice(), b"last"], "{of}");
+        assert_eq!(values, [b"first".as_slice(), b"last"], "{topic_partition}");
     }
     let group_metadata = GroupMetadata {
         group: "tellers".into(),

@@ -16,15 +16,15 @@ async fn no_record_is_lost_while_partitions_move_back_and_forth_and_the_broker_i
     for round in 0..8 {
         let dir = round % 2;
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
-        for of in &partitions {
-            assert_eq!(disks.start_move(of, &disks.dirs[dir]).await, None);
+        for topic_partition in &partitions {
+            assert_eq!(disks.start_move(topic_partition, &disks.dirs[dir]).await, None);
         }
         if round % 3 == 1 {
             disks.broker.kill();
             disks.broker.restart().expect("the broker recovers");
         }
-        for of in &partitions {
-            disks.await_only_in(of, dir).await;
+        for topic_partition in &partitions {
+            disks.await_only_in(topic_partition, dir).await;
         }
     }
     endurance.finish(&mut shipping).expect("the client saw no anomalies");

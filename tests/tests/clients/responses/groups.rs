@@ -179,10 +179,10 @@ fn commits(session: &mut Session, read: Topic) {
         session.check("", version, &request);
         session.check("unknown topic", version, &commit(version, "offsets", ("no", UNKNOWN_ID)));
         let member = request.with_member_id(text("one")).with_generation_id_or_member_epoch(77);
-        let of = |name| member.clone().with_group_id(group(name));
-        session.check("unknown group", version, &of("unknown"));
-        session.check("unknown member", version, &of("classic"));
-        session.check("wrong member epoch", version, &of("consumer-1"));
+        let request_for = |name| member.clone().with_group_id(group(name));
+        session.check("unknown group", version, &request_for("unknown"));
+        session.check("unknown member", version, &request_for("classic"));
+        session.check("wrong member epoch", version, &request_for("consumer-1"));
     }
 }
 

@@ -587,7 +587,7 @@ async fn a_replay_refuses_the_position_of_another_topic() {
         ("workers.replay.kept", "queue replay workers --from-start -n 1"),
     ] {
         let late = admin.committed_offsets(group).await.expect("the position");
-        let late = late.into_iter().filter_map(|(of, it)| Some((of, it?))).collect();
+        let late = late.into_iter().filter_map(|(partition, it)| Some((partition, it?))).collect();
         queue.recreate_dead_letter_topic(3).await;
         admin.commit_offsets(group, &late).await.expect("it arrives after the deletion");
         queue.refuses("queue replay workers", 1, "belongs to another topic");

@@ -47,16 +47,16 @@ async fn uploads_continue_during_and_after_a_move_between_disks() {
     let disks = TwoDisks { dirs: dirs(broker.properties().dir()), broker };
     log.create_with_history("-p 1");
     log.write(HISTORY..END);
-    let of = partition(&Log::topic(), 0);
+    let topic_partition = partition(&Log::topic(), 0);
     let to = usize::from(disks.dirs[0].join("logs-0").exists());
     disks.throttle(ConfigChange::Set("1".into())).await;
-    assert_eq!(disks.start_move(&of, &disks.dirs[to]).await, None);
+    assert_eq!(disks.start_move(&topic_partition, &disks.dirs[to]).await, None);
 
     log.write(END..2 * HISTORY);
     log.run("topic alter logs -c local.retention.ms=1");
     log.await_offset(EARLIEST_LOCAL, 2 * HISTORY);
     disks.throttle(ConfigChange::Delete).await;
-    disks.await_only_in(&of, to).await;
+    disks.await_only_in(&topic_partition, to).await;
     log.write(2 * HISTORY..3 * HISTORY);
     log.await_offset(EARLIEST_LOCAL, 3 * HISTORY);
     log.assert_has(0..3 * HISTORY).await;

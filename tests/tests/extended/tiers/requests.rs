@@ -92,8 +92,9 @@ async fn a_backup_costs_two_puts_for_any_number_of_partitions_and_an_idle_cluste
     for partitions in [1, PARTITIONS, 0] {
         let began = wait::now();
         let mut counted = requests(&tiered);
-        let records = partitions_of(&Log::topic(), partitions)
-            .map(|of| Record::new(of.topic, "x").partition(of.partition));
+        let records = partitions_of(&Log::topic(), partitions).map(|topic_partition| {
+            Record::new(topic_partition.topic, "x").partition(topic_partition.partition)
+        });
         if partitions > 0 {
             tiered.log.client().write(records).await.expect("the records are acknowledged");
         }

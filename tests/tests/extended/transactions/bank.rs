@@ -80,9 +80,9 @@ async fn transfer(
     let to = (from + rng.random_range(1..ACCOUNTS)) % ACCOUNTS;
     producer.begin_transaction()?;
     for (account, change) in [(from, -coins), (to, coins)] {
-        let of = partition(ledger, account);
-        let record = Record::new(of.topic, change.to_string()).key(name.to_owned());
-        drop(producer.send(record.partition(of.partition)).await?);
+        let topic_partition = partition(ledger, account);
+        let record = Record::new(topic_partition.topic, change.to_string()).key(name.to_owned());
+        drop(producer.send(record.partition(topic_partition.partition)).await?);
     }
     bank.commit_requested.lock().expect("no teller has panicked").insert(name.to_owned());
     loop {

@@ -25,7 +25,7 @@ async fn a_replica_that_is_removed_and_added_again_starts_empty() {
     write(&client, &topic, PARTITIONS, 0..1_000).await;
     let admin = client.admin();
     let reassign = async |replicas: &[i32]| {
-        let moves = partitions_of(&topic, PARTITIONS).map(|of| (of, nodes(replicas)));
+        let moves = partitions_of(&topic, PARTITIONS).map(|partition| (partition, nodes(replicas)));
         admin.reassign(&moves.collect::<Vec<_>>()).await.expect("the reassignment is accepted");
     };
     for pause in [0, 30, 100] {

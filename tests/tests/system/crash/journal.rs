@@ -57,10 +57,13 @@ async fn survives_power_cuts(file_system: &str, cuts: usize) {
         assert!(!output.contains("damaged"), "{output}");
     }
     let read = TestClient::to(broker.address()).read_all(&topic, PARTITIONS).await;
-    for (of, records) in read.expect("the topic is read") {
+    for (topic_partition, records) in read.expect("the topic is read") {
         for record in records {
-            let number = acknowledged.remove(&(of.partition, record.offset));
-            assert!(number.is_none_or(|it| record.value == Some(value(it).into())), "{of} differs");
+            let number = acknowledged.remove(&(topic_partition.partition, record.offset));
+            assert!(
+                number.is_none_or(|it| record.value == Some(value(it).into())),
+                "{topic_partition} differs"
+            );
         }
     }
     assert_eq!(acknowledged.len(), 0, "acknowledged records are missing");

@@ -64,7 +64,7 @@ pub(super) fn naming(
     may_name: &dyn Fn(&str) -> bool,
 ) -> String {
     let topics = partitions.chunk_by(|a, b| a.topic == b.topic);
-    let shown = topics.filter(|of| may_name(&of[0].topic)).flatten().copied();
+    let shown = topics.filter(|same_topic| may_name(&same_topic[0].topic)).flatten().copied();
     match words::partitions(shown, partitions.len()) {
         Some(names) => format!("{statement}: {names}."),
         None => format!("{statement}."),

@@ -511,10 +511,10 @@ mod tests {
 
     #[test]
     fn a_range_has_the_same_partition_numbers_in_each_topic() {
-        let numbers = |assignment: &PartitionSet, of: u8| {
+        let numbers = |assignment: &PartitionSet, topic_number: u8| {
             assignment
                 .iter()
-                .filter(|partition| partition.0 == topic(of))
+                .filter(|partition| partition.0 == topic(topic_number))
                 .map(|partition| partition.1.get())
                 .collect::<Vec<_>>()
         };

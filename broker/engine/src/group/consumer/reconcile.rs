@@ -20,7 +20,8 @@ pub(super) fn next(
     owned: Option<&PartitionSet>,
     is_taken: impl Fn(&TopicIdPartition) -> bool,
 ) -> Option<Current> {
-    let has_revoked = |of: &PartitionSet| owned.is_some_and(|owned| owned.is_disjoint(of));
+    let has_revoked =
+        |partitions: &PartitionSet| owned.is_some_and(|owned| owned.is_disjoint(partitions));
     let epoch = match current.state {
         MemberState::Stable if current.epoch == goal.epoch => return None,
         MemberState::Revoking if !has_revoked(&current.revoking) => return None,

@@ -154,8 +154,12 @@ impl ConsumerEntry {
     }
 
     pub(super) fn encode(&self, group: &GroupId) -> Encoded {
-        fn record<T, V: RecordValue>(key: &V::Key, of: Option<T>, to: impl Fn(T) -> V) -> Encoded {
-            Encoded::new(key, of.map(|of| (0, to(of))))
+        fn record<T, V: RecordValue>(
+            key: &V::Key,
+            source: Option<T>,
+            to: impl Fn(T) -> V,
+        ) -> Encoded {
+            Encoded::new(key, source.map(|source| (0, to(source))))
         }
         let of_group = || GroupKey { group_id: text(group) };
         let of_member = |id: &MemberId| MemberKey { group_id: text(group), member_id: text(id) };

@@ -93,12 +93,12 @@ impl Topics {
     }
 
     pub(super) fn value(&self) -> SharePartitionsValue {
-        let list = |of: fn(&TopicState) -> &BTreeSet<i32>| {
-            let topics = self.0.iter().filter(|(_, state)| !of(state).is_empty());
+        let list = |select: fn(&TopicState) -> &BTreeSet<i32>| {
+            let topics = self.0.iter().filter(|(_, state)| !select(state).is_empty());
             let named = |(id, state): (&TopicId, &TopicState)| NamedPartitions {
                 topic_id: id.0,
                 topic_name: state.name.clone(),
-                partitions: of(state).iter().copied().collect(),
+                partitions: select(state).iter().copied().collect(),
             };
             topics.map(named).collect()
         };

@@ -95,7 +95,7 @@ impl History {
     pub fn transaction_outcome(
         &self,
         open: Producer,
-        of: &TopicPartition,
+        topic_partition: &TopicPartition,
         began: LeaderEpoch,
     ) -> Option<TransactionOutcome> {
         if began >= self.state.epoch {
@@ -106,7 +106,9 @@ impl History {
         let mut own = later.take_while(|((id, _), _)| *id == open.id).map(|(_, marker)| marker);
         let aborted = TransactionOutcome::Ended(Outcome::Abort, open.epoch);
 
-        if let Some(marker) = own.find(|marker| marker.partitions.contains(&of.partition)) {
+        if let Some(marker) =
+            own.find(|marker| marker.partitions.contains(&topic_partition.partition))
+        {
             // A marker for another producer epoch ends a different transaction.
             let epoch_of_records = marker.epoch.checked_sub(marker.bumps_epoch.into());
             if epoch_of_records != Some(open.epoch.get()) {
@@ -120,7 +122,7 @@ impl History {
         if began < self.state.finished_epoch || self.markers.len() >= MARKERS_MAX {
             return Some(aborted);
         }
-        if self.is_renamed(&of.topic) {
+        if self.is_renamed(&topic_partition.topic) {
             Some(TransactionOutcome::Awaited)
         } else {
             Some(TransactionOutcome::Continues)
@@ -164,7 +166,7 @@ mod tests {
 
     #[test]
     fn a_full_history_keeps_its_outcomes_and_aborts_the_transactions_of_other_producers() {
-        let of = TopicPartition {
+        let topic_partition = TopicPartition {
             topic: TopicName::new("logs").expect("a name"),
             partition: PartitionIndex(0),
         };
@@ -173,7 +175,7 @@ mod tests {
         let transaction_outcome = |history: &History, id| {
             history.transaction_outcome(
                 Producer { id: ProducerId(id), epoch: ProducerEpoch(0) },
-                &of,
+                &topic_partition,
                 LeaderEpoch(0),
             )
         };
@@ -181,7 +183,7 @@ mod tests {
         assert_eq!(transaction_outcome(&history, other), Some(TransactionOutcome::Continues));
         for producer in (0..other).map(ProducerId) {
             assert!(history.lacks_marker(producer, None));
-            let partitions = vec![of.partition];
+            let partitions = vec![topic_partition.partition];
             let marker =
                 MissedMarker { producer, epoch: 0, bumps_epoch: false, commits: true, partitions };
             history.markers.insert((producer, LeaderEpoch(1)), marker);

@@ -53,14 +53,20 @@ impl PartitionStateIndex {
         self.count(topic, index, partition, -1);
     }
 
-    fn count(&mut self, topic: &TopicName, index: PartitionIndex, of: &Partition, change: isize) {
-        for anomaly in Anomaly::of(of) {
+    fn count(
+        &mut self,
+        topic: &TopicName,
+        index: PartitionIndex,
+        partition: &Partition,
+        change: isize,
+    ) {
+        for anomaly in Anomaly::of(partition) {
             self.anomalies.set_present((anomaly, topic.clone(), index), change > 0);
         }
-        for id in of.leader.iter() {
+        for id in partition.leader.iter() {
             self.leaders.add(id, change);
         }
-        for id in of.replicas.iter() {
+        for id in partition.replicas.iter() {
             self.replicas.add(id, change);
         }
     }

@@ -129,16 +129,16 @@ pub(super) fn checkpoint(
         Ok(read) => read,
         Err(error) => return printer.damage(None, &error.to_string()),
     };
-    for (of, offset) in &read {
+    for (topic_partition, offset) in &read {
         let fields = || {
             json!({
                 "checkpoint": kind.file_name(),
-                "topic": of.topic.as_str(),
-                "partition": of.partition.get(),
+                "topic": topic_partition.topic.as_str(),
+                "partition": topic_partition.partition.get(),
                 "offset": offset.get(),
             })
         };
-        printer.item("offset", || format!("{of} {offset}"), fields)?;
+        printer.item("offset", || format!("{topic_partition} {offset}"), fields)?;
     }
     Ok(())
 }

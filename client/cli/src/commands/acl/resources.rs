@@ -27,12 +27,12 @@ pub(super) struct ResourceArgs {
 impl ResourceArgs {
     /// Returns each resource with its kind.
     pub(super) fn named(&self) -> Vec<(ResourceType, String)> {
-        let of = |kind, names: &[String]| {
+        let resources_of = |kind, names: &[String]| {
             names.iter().map(move |name| (kind, name.clone())).collect::<Vec<_>>()
         };
-        let mut all = of(ResourceType::Topic, &self.topic);
-        all.extend(of(ResourceType::Group, &self.group));
-        all.extend(of(ResourceType::TransactionalId, &self.transactional_id));
+        let mut all = resources_of(ResourceType::Topic, &self.topic);
+        all.extend(resources_of(ResourceType::Group, &self.group));
+        all.extend(resources_of(ResourceType::TransactionalId, &self.transactional_id));
         if self.cluster {
             all.push((ResourceType::Cluster, CLUSTER_NAME.to_owned()));
         }

@@ -253,7 +253,9 @@ pub(crate) fn full(dir: &LogDir, reserve: u64) -> Option<String> {
 fn lost(dir: &LogDir) -> Option<String> {
     let all =
         dir.partitions.iter().filter_map(|partition| Some((&partition.partition, partition.lost?)));
-    let ranges = all.map(|(of, lost)| format!("offsets {} to {} of {of}", lost.from, lost.up_to));
+    let ranges = all.map(|(topic_partition, lost)| {
+        format!("offsets {} to {} of {topic_partition}", lost.from, lost.up_to)
+    });
     let ranges = shortened(ranges.collect()).join(", ");
     (!ranges.is_empty()).then(|| format!("records are missing or damaged within {ranges}"))
 }

@@ -34,9 +34,9 @@ pub(super) async fn leaders(
     let responding: BTreeSet<NodeId> = snapshot.responding().map(|broker| broker.id).collect();
     let mut wanted = BTreeMap::new();
     for topic in snapshot.view.topics.values() {
-        for (partition, of) in topic.partitions.iter().zip(topic.topic_partitions()) {
+        for (partition, topic_partition) in topic.partitions.iter().zip(topic.topic_partitions()) {
             if partition.leader.is_some_and(|id| responding.contains(&id)) {
-                wanted.insert(of, OffsetAt::End);
+                wanted.insert(topic_partition, OffsetAt::End);
             }
         }
     }
@@ -45,10 +45,11 @@ pub(super) async fn leaders(
     let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?;
     // Topics may have been deleted in the meantime.
     let view = admin.cluster().view();
-    let existing = listed.into_iter().filter(|(of, _)| view.partition(of).is_some());
-    let problems = existing.filter_map(|(of, end)| {
+    let existing =
+        listed.into_iter().filter(|(topic_partition, _)| view.partition(topic_partition).is_some());
+    let problems = existing.filter_map(|(topic_partition, end)| {
         let error = end.err().filter(is_problem)?;
-        Some(format!("{of}: {}", error.why().unwrap_or_else(|| error.what())))
+        Some(format!("{topic_partition}: {}", error.why().unwrap_or_else(|| error.what())))
     });
     Ok(shortened(problems.collect()))
 }

@@ -37,7 +37,9 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
         );
         let settings = configs::of(admin, Resource::Group(group.clone())).await.unwrap_or_default();
         findings.extend(dead_letters(admin, &check, &settings).await);
-        for topic in BTreeSet::from_iter(queues.partitions.keys().map(|of| of.topic.as_str())) {
+        for topic in BTreeSet::from_iter(
+            queues.partitions.keys().map(|topic_partition| topic_partition.topic.as_str()),
+        ) {
             findings.extend(retention(admin, &check, &settings, topic).await);
         }
     }

@@ -55,7 +55,9 @@ async fn count(admin: &Admin, snapshot: &ClusterSnapshot) -> Result<usize, Error
     let partitions = snapshot.view.topics.values().flat_map(|topic| topic.topic_partitions());
     let producers = admin.describe_producers(partitions).await?;
     // Other checks report partitions that do not respond.
-    let answered = producers.into_iter().filter_map(|(of, producers)| Some((of, producers.ok()?)));
+    let answered = producers
+        .into_iter()
+        .filter_map(|(partition, producers)| Some((partition, producers.ok()?)));
     let idle_since = TimestampMs(clock::now().get() - IDLE_MS);
     let open = open_transactions(answered, TimestampMs(i64::MAX));
     Ok(admin.find_hanging(open, idle_since).await?.len())

@@ -43,8 +43,8 @@ impl DeleteOffsets {
         let is_share = find(&admin, &self.group).await?.is_share();
         let selected = self.selected(&admin, is_share).await?;
         if self.confirm.dry_run {
-            for of in &selected {
-                writeln!(out, "would delete the offset of {of}")?;
+            for partition in &selected {
+                writeln!(out, "would delete the offset of {partition}")?;
             }
             return Ok(());
         }
@@ -52,8 +52,9 @@ impl DeleteOffsets {
         self.confirm.ask(&self.brokers, &format!("delete the offsets of {partitions}?"))?;
         let mut outcome = Outcome::default();
         if is_share {
-            let topics =
-                Vec::from_iter(BTreeSet::from_iter(selected.iter().map(|of| of.topic.as_str())));
+            let topics = Vec::from_iter(BTreeSet::from_iter(
+                selected.iter().map(|partition| partition.topic.as_str()),
+            ));
             for (topic, deleted) in admin.delete_share_offsets(&self.group, &topics).await? {
                 if outcome.record(deleted).is_some() {
                     writeln!(out, "deleted the offsets of topic \"{topic}\"")?;
@@ -61,9 +62,9 @@ impl DeleteOffsets {
             }
             return outcome.done();
         }
-        for (of, deleted) in admin.delete_offsets(&self.group, &selected).await? {
+        for (partition, deleted) in admin.delete_offsets(&self.group, &selected).await? {
             if outcome.record(deleted).is_some() {
-                writeln!(out, "deleted the offset of {of}")?;
+                writeln!(out, "deleted the offset of {partition}")?;
             }
         }
         outcome.done()
@@ -77,7 +78,7 @@ impl DeleteOffsets {
     ) -> Result<Vec<TopicPartition>, Failure> {
         let committed = admin.positions(&self.group, is_share).await?;
         for argument in &self.topics {
-            if !committed.keys().any(|of| argument.covers(of)) {
+            if !committed.keys().any(|partition| argument.covers(partition)) {
                 let what =
                     format!("group \"{}\" has no offsets for \"{}\"", self.group, argument.topic());
                 return Err(Failure::missing(what).advise(format!(
@@ -86,10 +87,15 @@ impl DeleteOffsets {
                 )));
             }
         }
-        let covered = |of: &&TopicPartition| self.topics.iter().any(|argument| argument.covers(of));
-        let is_named =
-            |of: &&TopicPartition| self.topics.iter().any(|argument| *argument.topic() == of.topic);
-        if let Some(kept) = committed.keys().filter(is_named).find(|of| is_share && !covered(of)) {
+        let covered = |partition: &&TopicPartition| {
+            self.topics.iter().any(|argument| argument.covers(partition))
+        };
+        let is_named = |partition: &&TopicPartition| {
+            self.topics.iter().any(|argument| *argument.topic() == partition.topic)
+        };
+        if let Some(kept) =
+            committed.keys().filter(is_named).find(|partition| is_share && !covered(partition))
+        {
             return Err(Failure::usage(
                 "a share group can only delete the offsets of whole topics",
             )

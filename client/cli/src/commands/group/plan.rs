@@ -45,32 +45,34 @@ pub(super) async fn plan(
     let times = match target {
         Target::To(OffsetArg::Time(time_spec)) => {
             let at = OffsetAt::Timestamp(time_spec.timestamp(clock::now()));
-            let wanted = wanted.iter().map(|of| (of.clone(), at)).collect();
+            let wanted = wanted.iter().map(|partition| (partition.clone(), at)).collect();
             admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?
         }
         _ => BTreeMap::new(),
     };
     let mut moves = Vec::with_capacity(wanted.len());
-    for of in wanted {
-        let bounds = offset_bounds.get(of).copied().unwrap_or_default();
+    for partition in wanted {
+        let bounds = offset_bounds.get(partition).copied().unwrap_or_default();
         let OffsetBounds { start: Some(start), end: Some(end) } = bounds else {
-            return Err(Failure::failed(format!("cannot get the start and end offsets of {of}"))
-                .because("it does not exist, or has no leader at the moment"));
+            return Err(Failure::failed(format!(
+                "cannot get the start and end offsets of {partition}"
+            ))
+            .because("it does not exist, or has no leader at the moment"));
         };
-        let from = prior.get(of).and_then(Option::as_ref).map(|committed| committed.offset);
+        let from = prior.get(partition).and_then(Option::as_ref).map(|committed| committed.offset);
         let requested = match target {
             // No record has this timestamp or a later one, so move to the end.
-            Target::To(OffsetArg::Time(_)) => match times.get(of) {
+            Target::To(OffsetArg::Time(_)) => match times.get(partition) {
                 Some(listed) => Some(listed.clone()?.offset.unwrap_or(end)),
                 None => None,
             },
             Target::To(begin) => begin.offset(start, end),
             Target::Shift(by) => Some(Offset(from.unwrap_or(start).get().saturating_add(*by))),
-            Target::Offsets(offsets) => offsets.get(of).copied(),
+            Target::Offsets(offsets) => offsets.get(partition).copied(),
         };
         let Some(requested) = requested else { continue };
         let (to, note) = clamp_offset(requested, start, end);
-        moves.push(Move { partition: of.clone(), from, to, note });
+        moves.push(Move { partition: partition.clone(), from, to, note });
     }
     Ok(moves)
 }

@@ -42,14 +42,16 @@ impl<'a> Progress<'a> {
         }
         let partitions: BTreeSet<&TopicPartition> =
             owners.keys().copied().chain(committed.keys()).chain(share_offsets.keys()).collect();
-        let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
+        let topics: BTreeSet<_> =
+            partitions.iter().map(|topic_partition| topic_partition.topic.clone()).collect();
         let cluster = admin.cluster();
         let wanted = TopicSelection::Topics(Vec::from_iter(topics));
         let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
         // Leave out offline partitions, because asking for their offsets would take until the
         // timeout.
-        let is_online =
-            |of: &&TopicPartition| view.partition(of).is_none_or(|known| known.leader.is_some());
+        let is_online = |topic_partition: &&TopicPartition| {
+            view.partition(topic_partition).is_none_or(|known| known.leader.is_some())
+        };
         let online: Vec<&TopicPartition> = partitions.iter().copied().filter(is_online).collect();
         let offset_bounds = admin.offset_bounds(online).await?;
         let line = |partition: &TopicPartition| Self {
@@ -86,6 +88,7 @@ pub(crate) fn total_lag(progress: &[Progress<'_>]) -> Option<i64> {
 pub(super) fn unknown_end_failure(admin: &Admin, lines: &[Progress<'_>]) -> Option<Failure> {
     let view = admin.cluster().view();
     let unknown = lines.iter().filter(|line| line.bounds.end.is_none());
-    let of = unknown.map(|line| &line.partition).find(|of| view.partition(of).is_some());
-    of.map(Failure::unknown_end)
+    let partition =
+        unknown.map(|line| &line.partition).find(|partition| view.partition(partition).is_some());
+    partition.map(Failure::unknown_end)
 }

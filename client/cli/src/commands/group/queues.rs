@@ -22,22 +22,27 @@ const REASONS: &[Column] = &[Column::text("partition"), Column::prose("reason").
 pub(super) fn add(page: Page, group: &GroupDescription, queues: &Queues) -> Page {
     let mut partitions = Listing::new(PARTITIONS);
     let mut reasons = Listing::new(REASONS);
-    for (of, state) in &queues.partitions {
+    for (topic_partition, state) in &queues.partitions {
         let count = |get: fn(&Queue) -> i64| Cell::from(state.records.as_ref().map(get));
         partitions.row([
-            (&of.topic).into(),
-            of.partition.into(),
+            (&topic_partition.topic).into(),
+            topic_partition.partition.into(),
             state.offset.start.into(),
             state.offset.lag.into(),
-            group.members.iter().filter(|member| member.assignment.contains(of)).count().into(),
+            group
+                .members
+                .iter()
+                .filter(|member| member.assignment.contains(topic_partition))
+                .count()
+                .into(),
             count(|records| records.held),
             count(|records| records.waiting),
             count(|records| records.blocked),
             count(|records| records.archiving),
         ]);
     }
-    for (of, reason) in queues.reasons(group) {
-        reasons.row([of.map(ToString::to_string).into(), reason.into()]);
+    for (topic_partition, reason) in queues.reasons(group) {
+        reasons.row([topic_partition.map(ToString::to_string).into(), reason.into()]);
     }
     page.part("partitions", partitions).part("reasons", reasons)
 }

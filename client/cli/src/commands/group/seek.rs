@@ -165,7 +165,9 @@ impl Seek {
             let partitions =
                 view.topics.get(argument.topic()).map(|topic| topic.topic_partitions());
             let before = wanted.len();
-            wanted.extend(partitions.into_iter().flatten().filter(|of| argument.covers(of)));
+            wanted.extend(
+                partitions.into_iter().flatten().filter(|partition| argument.covers(partition)),
+            );
             if wanted.len() == before {
                 let what = format!("topic or partition \"{}\" does not exist", argument.shown());
                 return Err(Failure::missing(what).advise("`sapwood topic list` lists the topics"));
@@ -177,7 +179,7 @@ impl Seek {
 
 fn offsets(committed: &GroupOffsets) -> BTreeMap<TopicPartition, Offset> {
     let offset = |committed: &Option<CommittedOffset>| committed.as_ref().map(|at| at.offset);
-    committed.iter().filter_map(|(of, at)| Some((of.clone(), offset(at)?))).collect()
+    committed.iter().filter_map(|(partition, at)| Some((partition.clone(), offset(at)?))).collect()
 }
 
 fn listing(moves: &[Move]) -> Listing {

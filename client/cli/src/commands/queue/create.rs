@@ -228,14 +228,15 @@ impl Create {
         };
         let partitions =
             view.topics.get(topic).into_iter().flat_map(|topic| topic.topic_partitions());
-        let new = partitions.filter(|of| known.get(of).is_none_or(|offset| offset.start.is_none()));
-        let wanted: BTreeMap<_, _> = new.map(|of| (of, OffsetAt::Start)).collect();
+        let new = partitions
+            .filter(|partition| known.get(partition).is_none_or(|offset| offset.start.is_none()));
+        let wanted: BTreeMap<_, _> = new.map(|partition| (partition, OffsetAt::Start)).collect();
         if wanted.is_empty() {
             return Ok(());
         }
         let mut starts = BTreeMap::new();
-        for (of, listed) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
-            starts.insert(of, listed?.offset.unwrap_or(Offset::ZERO));
+        for (partition, listed) in admin.list_offsets(&wanted, Isolation::ReadUncommitted).await? {
+            starts.insert(partition, listed?.offset.unwrap_or(Offset::ZERO));
         }
         match admin.alter_share_offsets(self.group(), &starts).await {
             // Its members start at the first record anyway.

@@ -27,8 +27,11 @@ pub(super) async fn list(
 ) -> Listing {
     let mut ends: BTreeMap<(TopicPartition, NodeId), LogEnd> = BTreeMap::new();
     for broker in view.brokers.keys() {
-        let hosted: Vec<TopicPartition> =
-            partitions.iter().filter(|of| replicas(view, of).contains(broker)).cloned().collect();
+        let hosted: Vec<TopicPartition> = partitions
+            .iter()
+            .filter(|partition| replicas(view, partition).contains(broker))
+            .cloned()
+            .collect();
         if hosted.is_empty() {
             continue;
         }
@@ -41,9 +44,9 @@ pub(super) async fn list(
         }
     }
     let mut listing = Listing::new(COLUMNS).unabridged();
-    for of in partitions {
-        let known = |id: &NodeId| ends.get(&(of.clone(), *id)).copied();
-        let all = replicas(view, of);
+    for partition in partitions {
+        let known = |id: &NodeId| ends.get(&(partition.clone(), *id)).copied();
+        let all = replicas(view, partition);
         let best = all.iter().filter_map(known).max();
         // The high watermark of an empty log does not show which records the partition had.
         let with_records = all.iter().filter_map(known).filter(|end| end.offset.get() > 0);
@@ -59,7 +62,7 @@ pub(super) async fn list(
             let lost = end.zip(high_watermark);
             let lost = lost.map(|(end, watermark)| (watermark.get() - end.offset.get()).max(0));
             listing.row([
-                Cell::from(of.to_string()),
+                Cell::from(partition.to_string()),
                 (*id).into(),
                 state.into(),
                 end.map(|end| end.epoch).into(),
@@ -71,6 +74,6 @@ pub(super) async fn list(
     listing
 }
 
-fn replicas<'a>(view: &'a ClusterView, of: &TopicPartition) -> &'a [NodeId] {
-    view.partition(of).map_or(&[], |partition| &partition.replicas)
+fn replicas<'a>(view: &'a ClusterView, topic_partition: &TopicPartition) -> &'a [NodeId] {
+    view.partition(topic_partition).map_or(&[], |partition| &partition.replicas)
 }

@@ -92,9 +92,11 @@ impl Consume {
             BTreeMap::new()
         };
         let list = async |at| -> Result<Ends, Failure> {
-            let wanted = wanted.iter().map(|of| (of.clone(), at)).collect();
+            let wanted = wanted.iter().map(|partition| (partition.clone(), at)).collect();
             let listed = admin.list_offsets(&wanted, options.isolation).await?.into_iter();
-            Ok(listed.filter_map(|(of, found)| Some((of, found.ok()?.offset?))).collect())
+            Ok(listed
+                .filter_map(|(partition, found)| Some((partition, found.ok()?.offset?)))
+                .collect())
         };
         let ends = match self.stop() {
             Some(stop) => Some(ends(stop, &offset_bounds, options.isolation, list).await?),
@@ -296,29 +298,29 @@ impl Consume {
     ) {
         let start = self.begin().unwrap_or(OffsetArg::Start);
         let time = start.timestamp();
-        for of in wanted {
-            let bounds = offset_bounds.get(of).copied().unwrap_or_default();
+        for partition in wanted {
+            let bounds = offset_bounds.get(partition).copied().unwrap_or_default();
             match (start, time, bounds.start, bounds.end) {
-                (_, Some(time), ..) => consumer.seek_to(of, OffsetAt::Timestamp(time)),
+                (_, Some(time), ..) => consumer.seek_to(partition, OffsetAt::Timestamp(time)),
                 (OffsetArg::At(offset), _, Some(first), Some(end)) => {
                     let within = Offset(offset.get().clamp(first.get(), end.get()));
                     if within != offset {
                         print_note(format!(
-                            "warning: {of} has offsets {first} to {end}, not {offset}"
+                            "warning: {partition} has offsets {first} to {end}, not {offset}"
                         ));
                     }
-                    consumer.seek(of, within);
+                    consumer.seek(partition, within);
                 }
                 (relative, None, Some(first), Some(end)) => {
                     let offset = relative.offset(first, end);
                     if let Some(offset) = offset {
-                        consumer.seek(of, offset);
+                        consumer.seek(partition, offset);
                     }
                 }
-                (OffsetArg::End, ..) => consumer.seek_to(of, OffsetAt::End),
+                (OffsetArg::End, ..) => consumer.seek_to(partition, OffsetAt::End),
                 // The start and end offsets were not fetched because they are not needed, or the
                 // partition has no leader yet.
-                _ => consumer.seek_to(of, OffsetAt::Start),
+                _ => consumer.seek_to(partition, OffsetAt::Start),
             }
         }
     }

@@ -127,19 +127,19 @@ pub(crate) async fn losses(admin: &Admin, topics: &[TopicName]) -> Result<Vec<St
     let offset_bounds = facts::offset_bounds(admin, &topics).await?;
     let sizes = facts::sizes_on_leaders(admin, &topics).await;
     let mut readers = BTreeMap::<_, Vec<_>>::new();
-    for (group, of, _) in facts::committed(admin).await {
-        readers.entry(of.topic).or_default().push(group);
+    for (group, partition, _) in facts::committed(admin).await {
+        readers.entry(partition.topic).or_default().push(group);
     }
     let describe = |topic: &&Topic| {
         let name = &topic.name;
         let partitions = counted(topic.partitions.len(), "partition");
         // The number of offsets is at least the number of records.
-        let offsets = topic.topic_partitions().filter_map(|of| {
-            let bounds = offset_bounds.get(&of)?;
+        let offsets = topic.topic_partitions().filter_map(|partition| {
+            let bounds = offset_bounds.get(&partition)?;
             Some(bounds.end?.get() - bounds.start?.get())
         });
         let records = counted(usize::try_from(offsets.sum::<i64>()).unwrap_or(0), "record");
-        let bytes = topic.topic_partitions().filter_map(|of| sizes.get(&of).copied());
+        let bytes = topic.topic_partitions().filter_map(|partition| sizes.get(&partition).copied());
         let bytes =
             bytes.reduce(i64::saturating_add).map(|sum| format!(" ({})", size(sum.unsigned_abs())));
         let groups = facts::affected(readers.get(name).into_iter().flatten(), "would lose offsets");

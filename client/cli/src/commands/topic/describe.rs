@@ -171,10 +171,11 @@ impl Describe {
         let (offset_bounds, on_leaders) =
             tokio::join!(facts::offset_bounds(admin, &topics), facts::on_leaders(admin, measured));
         let offset_bounds = offset_bounds?;
-        let is_unknown =
-            |of: &TopicPartition| offset_bounds.get(of).is_none_or(|bounds| bounds.end.is_none());
-        if let Some(of) = topic.topic_partitions().find(is_unknown) {
-            outcome.failed(Failure::unknown_end(&of));
+        let is_unknown = |topic_partition: &TopicPartition| {
+            offset_bounds.get(topic_partition).is_none_or(|bounds| bounds.end.is_none())
+        };
+        if let Some(topic_partition) = topic.topic_partitions().find(is_unknown) {
+            outcome.failed(Failure::unknown_end(&topic_partition));
         }
         let stable = match self.output.format {
             OutputFormat::Table => BTreeMap::new(),
@@ -183,9 +184,11 @@ impl Describe {
         let written = on_leaders.values().filter_map(|leader| Some(leader.traffic?.bytes_in)).sum();
         let mut listing = Listing::new(columns);
         for partition in &topic.partitions {
-            let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-            let OffsetBounds { start, end } = offset_bounds.get(&of).copied().unwrap_or_default();
-            let on_leader = on_leaders.get(&of);
+            let topic_partition =
+                TopicPartition { topic: topic.name.clone(), partition: partition.index };
+            let OffsetBounds { start, end } =
+                offset_bounds.get(&topic_partition).copied().unwrap_or_default();
+            let on_leader = on_leaders.get(&topic_partition);
             let traffic = on_leader.and_then(|replica| replica.traffic);
             let is_hot = traffic
                 .is_some_and(|traffic| is_hot(traffic.bytes_in, written, topic.partitions.len()));
@@ -199,7 +202,7 @@ impl Describe {
                     .with_tone(is_under_replicated.then_some(Tone::Warning)),
                 partition.offline.as_slice().into(),
                 start.into(),
-                stable.get(&of).copied().into(),
+                stable.get(&topic_partition).copied().into(),
                 end.into(),
                 Cell::bytes(on_leader.map(|replica| replica.size_bytes)),
                 Cell::bytes(traffic.map(|traffic| traffic.bytes_in as i64))
@@ -224,9 +227,12 @@ async fn last_stable(
     admin: &Admin,
     partitions: impl Iterator<Item = &TopicPartition>,
 ) -> Result<BTreeMap<TopicPartition, protocol::ids::Offset>, Failure> {
-    let wanted = partitions.map(|of| (of.clone(), OffsetAt::End)).collect();
+    let wanted = partitions.map(|partition| (partition.clone(), OffsetAt::End)).collect();
     let listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
-    Ok(listed.into_iter().filter_map(|(of, at)| Some((of, at.ok()?.offset?))).collect())
+    Ok(listed
+        .into_iter()
+        .filter_map(|(partition, at)| Some((partition, at.ok()?.offset?)))
+        .collect())
 }
 
 /// Adds the time since the last write, if the brokers know it. In a pipe, it needs `-o wide`, so

@@ -123,13 +123,13 @@ impl Dump {
         options.isolation = Isolation::ReadCommitted;
         let mut consumer = Consumer::new(admin.cluster().clone(), options);
         consumer.assign(starts.keys().cloned());
-        for (of, start) in starts.iter() {
-            consumer.seek(of, *start);
+        for (partition, start) in starts.iter() {
+            consumer.seek(partition, *start);
         }
         let left = |consumer: &Consumer| -> i64 {
             ends.iter()
-                .map(|(of, end)| {
-                    (end.get() - consumer.position(of).unwrap_or_default().get()).max(0)
+                .map(|(partition, end)| {
+                    (end.get() - consumer.position(partition).unwrap_or_default().get()).max(0)
                 })
                 .sum()
         };
@@ -187,9 +187,9 @@ impl Dump {
             Some(time) => first_from(admin, time, &ends).await?,
             None => starts.clone(),
         };
-        for (of, start) in &mut starts {
-            let given = begin.and_then(|begin| begin.offset(*start, ends[of]));
-            *start = given.unwrap_or(*start).max(firsts[of]).min(ends[of]);
+        for (partition, start) in &mut starts {
+            let given = begin.and_then(|begin| begin.offset(*start, ends[partition]));
+            *start = given.unwrap_or(*start).max(firsts[partition]).min(ends[partition]);
         }
         match self.offset.and_then(|range| range.stop) {
             None | Some(RangeEnd::End) => {}
@@ -202,9 +202,10 @@ impl Dump {
                 ends = first_from(admin, stop.timestamp(clock::now()), &ends).await?;
             }
         }
-        let reached = stable.iter().filter(|(of, end)| ends[*of] == **end);
-        let waiting: i64 =
-            reached.map(|(of, end)| (high_watermarks[of].get() - end.get()).max(0)).sum();
+        let reached = stable.iter().filter(|(partition, end)| ends[*partition] == **end);
+        let waiting: i64 = reached
+            .map(|(partition, end)| (high_watermarks[partition].get() - end.get()).max(0))
+            .sum();
         if waiting > 0 {
             let why = held_back(waiting);
             print_note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
@@ -258,11 +259,11 @@ async fn offsets(
     at: OffsetAt,
     isolation: Isolation,
 ) -> Result<Ends, Failure> {
-    let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+    let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
     let mut listed = admin.list_offsets(&wanted, isolation).await?;
-    let known = partitions.iter().map(|of| {
-        let offset = listed.remove(of).transpose()?.and_then(|found| found.offset);
-        Ok((of.clone(), offset.ok_or_else(|| Failure::unknown_end(of))?))
+    let known = partitions.iter().map(|partition| {
+        let offset = listed.remove(partition).transpose()?.and_then(|found| found.offset);
+        Ok((partition.clone(), offset.ok_or_else(|| Failure::unknown_end(partition))?))
     });
     known.collect()
 }
@@ -270,11 +271,12 @@ async fn offsets(
 /// Returns the offset of the first record from this time on in every partition, or its end if there
 /// is none before that.
 async fn first_from(admin: &Admin, time: TimestampMs, ends: &Ends) -> Result<Ends, Failure> {
-    let wanted = ends.keys().map(|of| (of.clone(), OffsetAt::Timestamp(time))).collect();
+    let wanted =
+        ends.keys().map(|partition| (partition.clone(), OffsetAt::Timestamp(time))).collect();
     let mut listed = admin.list_offsets(&wanted, Isolation::ReadCommitted).await?;
-    let known = ends.iter().map(|(of, end)| {
-        let found = listed.remove(of).ok_or_else(|| Failure::unknown_end(of))??;
-        Ok((of.clone(), found.offset.map_or(*end, |offset| offset.min(*end))))
+    let known = ends.iter().map(|(partition, end)| {
+        let found = listed.remove(partition).ok_or_else(|| Failure::unknown_end(partition))??;
+        Ok((partition.clone(), found.offset.map_or(*end, |offset| offset.min(*end))))
     });
     known.collect()
 }

@@ -40,8 +40,8 @@ impl Elect {
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
         let mut wanted = chosen(&view, &topics, &self.partitions)?;
-        wanted.retain(|of| {
-            view.partition(of).map(Replicas::of).is_some_and(|replicas| {
+        wanted.retain(|partition| {
+            view.partition(partition).map(Replicas::of).is_some_and(|replicas| {
                 if self.unclean {
                     replicas.is_offline(|_| false)
                 } else {
@@ -62,8 +62,8 @@ impl Elect {
             table(out, &candidates)?;
         }
         if self.confirm.dry_run {
-            for of in &wanted {
-                writeln!(out, "would elect a leader for {of}")?;
+            for partition in &wanted {
+                writeln!(out, "would elect a leader for {partition}")?;
             }
             return Ok(());
         }
@@ -78,16 +78,16 @@ impl Elect {
         }
         let election = if self.unclean { Election::Unclean } else { Election::Preferred };
         let mut outcome = Outcome::default();
-        for (of, elected) in admin.elect_leaders(election, Some(&wanted)).await? {
+        for (partition, elected) in admin.elect_leaders(election, Some(&wanted)).await? {
             match elected {
                 // A leader was elected in the meantime.
                 Err(error) if error.code() == Some(ErrorCode::ElectionNotNeeded) => {}
                 Err(error) if Election::is_pending(&error) => writeln!(
                     out,
-                    "{of} gets its leader when share groups have finished the records that they hold"
+                    "{partition} gets its leader when share groups have finished the records that they hold"
                 )?,
                 Err(error) => outcome.failed(error.into()),
-                Ok(()) => writeln!(out, "elected a leader for {of}")?,
+                Ok(()) => writeln!(out, "elected a leader for {partition}")?,
             }
         }
         outcome.done()

@@ -73,8 +73,9 @@ fn by_leader(topics: &[&Topic]) -> BTreeMap<NodeId, Vec<TopicPartition>> {
     for topic in topics {
         for partition in &topic.partitions {
             let Some(leader) = partition.leader else { continue };
-            let of = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-            led.entry(leader).or_default().push(of);
+            let topic_partition =
+                TopicPartition { topic: topic.name.clone(), partition: partition.index };
+            led.entry(leader).or_default().push(topic_partition);
         }
     }
     led
@@ -104,7 +105,7 @@ pub(crate) async fn sizes_on_leaders(
     on_leaders(admin, topics)
         .await
         .into_iter()
-        .map(|(of, replica)| (of, replica.size_bytes))
+        .map(|(partition, replica)| (partition, replica.size_bytes))
         .collect()
 }
 
@@ -118,8 +119,8 @@ pub(super) async fn sizes_with_remote(
         let Some(remote_bytes) = uploads.remote_bytes else { continue };
         let Ok(topic) = TopicName::new(&uploads.topic) else { continue };
         if uploads.start < uploads.local_start {
-            let of = TopicPartition { topic, partition: PartitionIndex(uploads.partition) };
-            sizes.insert(of, remote_bytes + uploads.lag_bytes);
+            let partition = TopicPartition { topic, partition: PartitionIndex(uploads.partition) };
+            sizes.insert(partition, remote_bytes + uploads.lag_bytes);
         }
     }
     sizes
@@ -136,11 +137,9 @@ pub(super) async fn committed(admin: &Admin) -> Vec<(String, TopicPartition, Off
                 .await;
         for (listed, offsets) in groups.iter().zip(fetched) {
             let offsets = offsets.unwrap_or_default().into_iter();
-            all.extend(
-                offsets.filter_map(|(of, committed)| {
-                    Some((listed.group.clone(), of, committed?.offset))
-                }),
-            );
+            all.extend(offsets.filter_map(|(partition, committed)| {
+                Some((listed.group.clone(), partition, committed?.offset))
+            }));
         }
     }
     all

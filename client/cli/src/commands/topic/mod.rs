@@ -143,7 +143,7 @@ pub(super) fn selected(
     view: &ClusterView,
     argument: &PartitionsArg,
 ) -> Result<Vec<TopicPartition>, Failure> {
-    let one = argument.single().map(|of| of.partition.get());
+    let one = argument.single().map(|topic_partition| topic_partition.partition.get());
     selection::chosen(view, std::slice::from_ref(argument.topic()), one.as_slice())
 }
 

@@ -105,7 +105,7 @@ impl Offsets {
     ) -> Result<BTreeMap<TopicPartition, Result<ListedOffset, Error>>, Failure> {
         let isolation =
             if self.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+        let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
         Ok(admin.list_offsets(&wanted, isolation).await?)
     }
 
@@ -117,11 +117,11 @@ impl Offsets {
         outcome: &mut Outcome,
     ) -> Result<Listing, Failure> {
         let mut listing = Listing::new(ONE);
-        for (of, listed) in self.list_offsets(admin, partitions, at).await? {
+        for (topic_partition, listed) in self.list_offsets(admin, partitions, at).await? {
             let Some(found) = outcome.record(listed) else { continue };
             listing.row([
-                (&of.topic).into(),
-                of.partition.into(),
+                (&topic_partition.topic).into(),
+                topic_partition.partition.into(),
                 found.offset.into(),
                 found.timestamp.map(|timestamp| timestamp.get()).into(),
                 found.leader_epoch.into(),
@@ -139,13 +139,18 @@ impl Offsets {
         let starts = self.list_offsets(admin, partitions, OffsetAt::Start).await?;
         let mut ends = self.list_offsets(admin, partitions, OffsetAt::End).await?;
         let mut listing = Listing::new(BOUNDS);
-        for (of, start) in starts {
-            let end = ends.remove(&of);
+        for (topic_partition, start) in starts {
+            let end = ends.remove(&topic_partition);
             // If one offset is missing because of an error, the other is probably missing for the
             // same reason.
             let Some(start) = outcome.record(start) else { continue };
             let end: Option<Offset> = end.and_then(|end| end.ok()?.offset);
-            listing.row([(&of.topic).into(), of.partition.into(), start.offset.into(), end.into()]);
+            listing.row([
+                (&topic_partition.topic).into(),
+                topic_partition.partition.into(),
+                start.offset.into(),
+                end.into(),
+            ]);
         }
         Ok(listing)
     }

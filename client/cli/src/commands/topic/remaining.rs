@@ -32,9 +32,10 @@ impl Remaining {
     pub(super) async fn is_at_end(&self, consumer: &Consumer) -> Result<bool, Failure> {
         let Some(ends) = &self.ends else { return Ok(false) };
         let assigned = consumer.assignment();
-        let read = |of: &TopicPartition| {
-            let end = ends.get(of).copied().unwrap_or(Offset::ZERO);
-            end == Offset::ZERO || consumer.position(of).is_some_and(|position| position >= end)
+        let read = |partition: &TopicPartition| {
+            let end = ends.get(partition).copied().unwrap_or(Offset::ZERO);
+            end == Offset::ZERO
+                || consumer.position(partition).is_some_and(|position| position >= end)
         };
         match &self.group {
             Some(group) if assigned.is_empty() => group.assigned_all_to_others(ends).await,
@@ -84,8 +85,9 @@ impl Group {
         }
         let described = self.admin.describe_groups(&[&self.name]).await?;
         let Some((_, Ok(group))) = described.into_iter().next() else { return Ok(false) };
-        let is_read =
-            |of: &TopicPartition| group.members.iter().any(|member| member.assignment.contains(of));
+        let is_read = |partition: &TopicPartition| {
+            group.members.iter().any(|member| member.assignment.contains(partition))
+        };
         Ok(group.state == "Stable" && all.keys().all(is_read))
     }
 }
@@ -114,7 +116,7 @@ pub(super) async fn ends(
     let mut ends: Ends = match isolation {
         Isolation::ReadUncommitted => offset_bounds
             .iter()
-            .filter_map(|(of, bounds)| Some((of.clone(), bounds.end?)))
+            .filter_map(|(partition, bounds)| Some((partition.clone(), bounds.end?)))
             .collect(),
         // A read_committed consumer stops at the first open transaction, so use the last stable
         // offset as the end.
@@ -129,8 +131,10 @@ pub(super) async fn ends(
         }
         // If no record has this timestamp or a later one, read to the end.
         RangeEnd::Time(time) => {
-            for (of, found) in list(OffsetAt::Timestamp(time.timestamp(clock::now()))).await? {
-                ends.entry(of).and_modify(|end| *end = found.min(*end));
+            for (partition, found) in
+                list(OffsetAt::Timestamp(time.timestamp(clock::now()))).await?
+            {
+                ends.entry(partition).and_modify(|end| *end = found.min(*end));
             }
         }
     }
@@ -148,12 +152,12 @@ mod tests {
         // Regression test: read_committed waited at the first open transaction, because the end
         // included its records.
         let topic = TopicName::new("t").expect("a valid name");
-        let of = TopicPartition { topic, partition: PartitionIndex(0) };
+        let partition = TopicPartition { topic, partition: PartitionIndex(0) };
         let bounds = OffsetBounds { start: Some(Offset(0)), end: Some(Offset(10)) };
-        let offset_bounds = BTreeMap::from([(of.clone(), bounds)]);
+        let offset_bounds = BTreeMap::from([(partition.clone(), bounds)]);
         let list = async |at: OffsetAt| -> Result<Ends, Failure> {
             assert_eq!(at, OffsetAt::End);
-            Ok(Ends::from([(of.clone(), Offset(7))]))
+            Ok(Ends::from([(partition.clone(), Offset(7))]))
         };
         for (stop, isolation, end) in [
             (RangeEnd::End, Isolation::ReadCommitted, 7),
@@ -162,7 +166,11 @@ mod tests {
             (RangeEnd::At(Offset(9)), Isolation::ReadUncommitted, 9),
         ] {
             let ends = ends(stop, &offset_bounds, isolation, &list).await;
-            assert_eq!(ends, Ok(Ends::from([(of.clone(), Offset(end))])), "{stop:?} {isolation:?}");
+            assert_eq!(
+                ends,
+                Ok(Ends::from([(partition.clone(), Offset(end))])),
+                "{stop:?} {isolation:?}"
+            );
         }
     }
 }

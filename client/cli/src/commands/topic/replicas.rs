@@ -39,7 +39,7 @@ pub(crate) async fn replicate(
     }
     let moves = planner.moves();
     let changed: BTreeSet<_> =
-        placement::targets(&moves).into_iter().map(|(of, _)| of.topic).collect();
+        placement::targets(&moves).into_iter().map(|(partition, _)| partition.topic).collect();
     if !dry_run {
         for moves in moves.chunks(MOVES_PER_REQUEST) {
             admin.reassign(&placement::targets(moves)).await?;

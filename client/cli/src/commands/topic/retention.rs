@@ -117,9 +117,9 @@ async fn loss(
                 after.insert(key, new);
             }
         }
-        for (of, range) in deleted_ranges(admin, topic, &before, &after).await? {
-            if ranges.get(&of).is_none_or(|other: &TrimRange| other.to < range.to) {
-                ranges.insert(of, range);
+        for (partition, range) in deleted_ranges(admin, topic, &before, &after).await? {
+            if ranges.get(&partition).is_none_or(|other: &TrimRange| other.to < range.to) {
+                ranges.insert(partition, range);
             }
         }
     }
@@ -158,11 +158,14 @@ async fn deleted_ranges(
         let offset_bounds = admin.offset_bounds(&Vec::from_iter(topic.topic_partitions())).await?;
         for state in uploads::of_topics(admin, &[topic]).await {
             let partition = PartitionIndex(state.partition);
-            let of = TopicPartition { topic: topic.name.clone(), partition };
-            let Some(end) = offset_bounds.get(&of).and_then(|bounds| bounds.end) else { continue };
+            let topic_partition = TopicPartition { topic: topic.name.clone(), partition };
+            let Some(end) = offset_bounds.get(&topic_partition).and_then(|bounds| bounds.end)
+            else {
+                continue;
+            };
             if state.start < state.local_start {
                 ranges.push((
-                    of,
+                    topic_partition,
                     TrimRange { from: Offset(state.start), to: Offset(state.local_start), end },
                 ));
             }
@@ -207,28 +210,28 @@ async fn expired_ranges(
             OffsetAt::Timestamp(TimestampMs(clock::now().get().saturating_sub(age_ms).max(0)));
         first_kept = admin
             .list_offsets(
-                &offset_bounds.keys().map(|of| (of.clone(), time)).collect(),
+                &offset_bounds.keys().map(|partition| (partition.clone(), time)).collect(),
                 Isolation::ReadUncommitted,
             )
             .await?;
     }
     let sizes = facts::sizes_with_remote(admin, &[topic]).await;
     let mut ranges = Vec::new();
-    for (of, bounds) in offset_bounds {
+    for (partition, bounds) in offset_bounds {
         let OffsetBounds { start: Some(from), end: Some(end) } = bounds else { continue };
         // If the search fails, any record may be affected.
         let mut to = first_kept
-            .remove(&of)
+            .remove(&partition)
             .map_or(from, |found| found.ok().and_then(|found| found.offset).unwrap_or(end));
         if let Some((limit, size)) =
-            bytes.zip(sizes.get(&of).copied()).filter(|(limit, size)| limit < size)
+            bytes.zip(sizes.get(&partition).copied()).filter(|(limit, size)| limit < size)
         {
             // This assumes that the records are equally large.
             let fraction = (size - limit) as f64 / size as f64;
             to = to.max(from.plus(((end.get() - from.get()) as f64 * fraction) as i64));
         }
         if to > from {
-            ranges.push((of, TrimRange { from, to, end }));
+            ranges.push((partition, TrimRange { from, to, end }));
         }
     }
     Ok(ranges)

@@ -64,8 +64,9 @@ pub(super) fn chosen(
     topics: &[TopicName],
     numbers: &[i32],
 ) -> Result<Vec<TopicPartition>, Failure> {
-    let is_chosen =
-        |of: &TopicPartition| numbers.is_empty() || numbers.contains(&of.partition.get());
+    let is_chosen = |topic_partition: &TopicPartition| {
+        numbers.is_empty() || numbers.contains(&topic_partition.partition.get())
+    };
     let mut chosen = Vec::new();
     for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
         let missing = numbers.iter().find(|i| topic.partition(PartitionIndex(**i)).is_none());

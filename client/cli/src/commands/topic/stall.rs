@@ -26,10 +26,13 @@ impl Stall {
     /// Records the positions after a poll. Describes the records that the consumer waits for, if
     /// none has arrived within the timeout.
     pub(super) fn check(&mut self, consumer: &Consumer, ends: Option<&Ends>) -> Option<String> {
-        let behind = consumer.assignment().into_iter().filter(|of| is_behind(consumer, of, ends));
-        let behind = Vec::from_iter(behind.map(|of| {
-            let position = consumer.position(&of);
-            (of, position)
+        let behind = consumer
+            .assignment()
+            .into_iter()
+            .filter(|partition| is_behind(consumer, partition, ends));
+        let behind = Vec::from_iter(behind.map(|partition| {
+            let position = consumer.position(&partition);
+            (partition, position)
         }));
         if behind != self.behind {
             self.behind = behind;
@@ -39,10 +42,14 @@ impl Stall {
             return None;
         }
         // A partition with an error explains the most.
-        let (of, position) =
-            self.behind.iter().min_by_key(|(of, _)| consumer.last_error(of).is_none())?;
-        let location = position.map_or_else(|| of.to_string(), |at| format!("{of} at offset {at}"));
-        let error = consumer.last_error(of).map(|error| format!("; the last error was: {error}"));
+        let (partition, position) = self
+            .behind
+            .iter()
+            .min_by_key(|(partition, _)| consumer.last_error(partition).is_none())?;
+        let location = position
+            .map_or_else(|| partition.to_string(), |at| format!("{partition} at offset {at}"));
+        let error =
+            consumer.last_error(partition).map(|error| format!("; the last error was: {error}"));
         Some(format!("no broker returns the records of {location}{}", error.unwrap_or_default()))
     }
 
@@ -54,11 +61,11 @@ impl Stall {
 
 /// Without `ends`, the end is that of the last fetch. A partition whose fetches have all failed may
 /// have records too.
-fn is_behind(consumer: &Consumer, of: &TopicPartition, ends: Option<&Ends>) -> bool {
-    let position = consumer.position(of).unwrap_or_default();
-    match (ends, consumer.end(of)) {
-        (Some(ends), _) => ends.get(of).is_some_and(|end| position < *end),
+fn is_behind(consumer: &Consumer, partition: &TopicPartition, ends: Option<&Ends>) -> bool {
+    let position = consumer.position(partition).unwrap_or_default();
+    match (ends, consumer.end(partition)) {
+        (Some(ends), _) => ends.get(partition).is_some_and(|end| position < *end),
         (None, Some(end)) => position < end,
-        (None, None) => consumer.last_error(of).is_some(),
+        (None, None) => consumer.last_error(partition).is_some(),
     }
 }

@@ -57,12 +57,16 @@ impl Trim {
         if ranges.is_empty() {
             return Ok(writeln!(out, "there are no records to delete")?);
         }
-        let estimate =
-            TrimEstimate::of(&admin, &view, ranges.iter().map(|(of, range)| (of, range.to))).await;
+        let estimate = TrimEstimate::of(
+            &admin,
+            &view,
+            ranges.iter().map(|(partition, range)| (partition, range.to)),
+        )
+        .await;
         let prediction = estimate.as_ref().map_or(WHOLE_SEGMENTS.into(), TrimEstimate::prediction);
         if self.confirm.dry_run {
-            for (of, range) in &ranges {
-                writeln!(out, "would trim {of} from {} to {}", range.from, range.to)?;
+            for (partition, range) in &ranges {
+                writeln!(out, "would trim {partition} from {} to {}", range.from, range.to)?;
             }
             return Ok(writeln!(
                 out,
@@ -74,13 +78,14 @@ impl Trim {
             let loss = loss(&admin, &view, &ranges).await;
             self.confirm.ask(&self.brokers, &format!("this {prediction}. Delete {loss}?"))?;
         }
-        let before = ranges.iter().map(|(of, range)| (of.clone(), Some(range.to))).collect();
+        let before =
+            ranges.iter().map(|(partition, range)| (partition.clone(), Some(range.to))).collect();
         let mut outcome = Outcome::default();
         let mut done = BTreeSet::new();
-        for (of, trimmed) in admin.delete_records(&before).await? {
+        for (partition, trimmed) in admin.delete_records(&before).await? {
             if let Some(start) = outcome.record(trimmed) {
-                writeln!(out, "{of} now starts at {start}")?;
-                done.insert(of);
+                writeln!(out, "{partition} now starts at {start}")?;
+                done.insert(partition);
             }
         }
         out.flush()?;
@@ -102,31 +107,34 @@ impl Trim {
         let offset_bounds = admin.offset_bounds(wanted).await?;
         let times = match self.offset.timestamp() {
             Some(time) => {
-                let at = wanted.iter().map(|of| (of.clone(), OffsetAt::Timestamp(time))).collect();
+                let at = wanted
+                    .iter()
+                    .map(|partition| (partition.clone(), OffsetAt::Timestamp(time)))
+                    .collect();
                 admin.list_offsets(&at, Isolation::ReadUncommitted).await?
             }
             None => BTreeMap::new(),
         };
         let mut ranges = BTreeMap::new();
-        for (of, bounds) in offset_bounds {
+        for (partition, bounds) in offset_bounds {
             let OffsetBounds { start: Some(from), end: Some(end) } = bounds else {
-                return Err(Failure::failed(format!("cannot trim {of}"))
+                return Err(Failure::failed(format!("cannot trim {partition}"))
                     .because("it has no leader at the moment")
                     .advise("`sapwood cluster health` shows what is wrong"));
             };
-            let to = match times.get(&of) {
+            let to = match times.get(&partition) {
                 // No record has this timestamp or a later one, so delete everything.
                 Some(listed) => listed.clone()?.offset.unwrap_or(end),
                 None => self.offset.offset(from, end).unwrap_or(from),
             };
             if to > end {
                 return Err(Failure::usage(format!(
-                    "cannot trim {of} to {to}: its end offset is {end}"
+                    "cannot trim {partition} to {to}: its end offset is {end}"
                 ))
                 .advise("`-o end` deletes all records"));
             }
             if to > from {
-                ranges.insert(of, TrimRange { from, to, end });
+                ranges.insert(partition, TrimRange { from, to, end });
             }
         }
         Ok(ranges)
@@ -140,7 +148,7 @@ pub(super) async fn loss(
     view: &ClusterView,
     ranges: &BTreeMap<TopicPartition, TrimRange>,
 ) -> String {
-    let names = BTreeSet::from_iter(ranges.keys().map(|of| &of.topic));
+    let names = BTreeSet::from_iter(ranges.keys().map(|partition| &partition.topic));
     let topics =
         Vec::from_iter(names.iter().filter_map(|name| view.topics.get(*name)).map(Arc::as_ref));
     let sizes = facts::sizes_with_remote(admin, &topics).await;
@@ -149,13 +157,14 @@ pub(super) async fn loss(
         |range: &TrimRange| offsets(range) as f64 / (range.end.get() - range.from.get()) as f64;
     let bytes: f64 = ranges
         .iter()
-        .filter_map(|(of, range)| Some(*sizes.get(of)? as f64 * fraction(range)))
+        .filter_map(|(partition, range)| Some(*sizes.get(partition)? as f64 * fraction(range)))
         .sum();
     let bytes =
         if sizes.is_empty() { String::new() } else { format!(" (about {})", size(bytes as u64)) };
     let committed = facts::committed(admin).await;
-    let behind =
-        committed.iter().filter(|(_, of, at)| ranges.get(of).is_some_and(|range| *at < range.to));
+    let behind = committed
+        .iter()
+        .filter(|(_, partition, at)| ranges.get(partition).is_some_and(|range| *at < range.to));
     let groups = facts::affected(behind.map(|(group, ..)| group), "would miss some");
     let records =
         counted(usize::try_from(ranges.values().map(offsets).sum::<i64>()).unwrap_or(0), "record");

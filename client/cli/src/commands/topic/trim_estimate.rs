@@ -38,11 +38,11 @@ impl TrimEstimate {
     ) -> Option<Self> {
         let mut request = PredictTrim::default();
         let mut partitions = BTreeMap::new();
-        for (of, start) in starts {
-            let id = view.topics.get(&of.topic)?.id;
-            let partition = of.partition.get();
+        for (topic_partition, start) in starts {
+            let id = view.topics.get(&topic_partition.topic)?.id;
+            let partition = topic_partition.partition.get();
             request.partitions.push(PlannedTrim { topic_id: id.0, partition, start: start.get() });
-            partitions.insert((id, partition), of.clone());
+            partitions.insert((id, partition), topic_partition.clone());
         }
         let mut estimate = Self { request, partitions, effects: Effects::new() };
         estimate.effects = estimate.ask(admin).await?;
@@ -53,8 +53,8 @@ impl TrimEstimate {
         let asking = admin.ask_all(&self.request, "predict a trim");
         let responses = timeout(ANSWER_TIMEOUT, asking).await.ok()?.ok()?.items;
         let named = responses.into_iter().filter_map(|(broker, effect)| {
-            let of = self.partitions.get(&(TopicId(effect.topic_id), effect.partition))?;
-            Some(((of.clone(), broker), effect))
+            let partition = self.partitions.get(&(TopicId(effect.topic_id), effect.partition))?;
+            Some(((partition.clone(), broker), effect))
         });
         Some(named.collect()).filter(|effects: &Effects| !effects.is_empty())
     }
@@ -72,7 +72,7 @@ impl TrimEstimate {
         admin: &Admin,
         trimmed: &BTreeSet<TopicPartition>,
     ) -> Option<String> {
-        self.partitions.retain(|_, of| trimmed.contains(of));
+        self.partitions.retain(|_, partition| trimmed.contains(partition));
         let pending = |effects: &Effects| sum(effects.values().map(|effect| effect.freed_bytes));
         let mut current = self.ask(admin).await?;
         let wait = async {
@@ -113,16 +113,18 @@ fn amount(freed: u64, effects: &Effects) -> String {
 fn remainder(freed: u64, effects: &Effects) -> String {
     let kept = |effect: &TrimEffect| effect.deleted_bytes.saturating_sub(effect.freed_bytes);
     let mut better = BTreeMap::new();
-    for ((of, _), effect) in effects {
+    for ((partition, _), effect) in effects {
         if effect.better_start >= 0 && (freed == 0 || kept(effect) > 0) {
-            let start = better.entry(of).or_insert(effect.better_start);
+            let start = better.entry(partition).or_insert(effect.better_start);
             *start = effect.better_start.max(*start);
         }
     }
     if better.is_empty() {
         return String::new();
     }
-    let better = shortened(better.iter().map(|(of, start)| format!("{of} to {start}")).collect());
+    let better = shortened(
+        better.iter().map(|(partition, start)| format!("{partition} to {start}")).collect(),
+    );
     format!(
         "; {} of deleted records stay in segments that also hold later records (to free more, trim {})",
         size(sum(effects.values().map(kept))),

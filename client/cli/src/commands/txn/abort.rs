@@ -44,14 +44,14 @@ pub struct Abort {
 
 impl Abort {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let of = self.partition.single().ok_or_else(|| {
+        let partition = self.partition.single().ok_or_else(|| {
             let topic = self.partition.topic();
             Failure::usage("a single partition is required")
                 .advise(format!("use {topic}:0 for the first partition of \"{topic}\""))
         })?;
         let admin = self.brokers.admin()?;
-        let (transaction, transactional_id) = self.transaction(&admin, &of).await?;
-        let what = format!("the transaction of producer {} in {of}", transaction.producer);
+        let (transaction, transactional_id) = self.transaction(&admin, &partition).await?;
+        let what = format!("the transaction of producer {} in {partition}", transaction.producer);
         if let Some(id) = transactional_id {
             // Warn even if no confirmation is required.
             print_note(format!(
@@ -63,7 +63,7 @@ impl Abort {
             return Ok(writeln!(out, "would abort {what}")?);
         }
         self.confirm.ask(&self.brokers, &format!("abort {what}?"))?;
-        admin.abort_transaction(&of, transaction).await?;
+        admin.abort_transaction(&partition, transaction).await?;
         Ok(writeln!(out, "aborted {what}")?)
     }
 
@@ -72,7 +72,7 @@ impl Abort {
     async fn transaction(
         &self,
         admin: &Admin,
-        of: &TopicPartition,
+        partition: &TopicPartition,
     ) -> Result<(TransactionInPartition, Option<String>), Failure> {
         if let (Some(id), Some(epoch)) = (self.producer_id, self.producer_epoch) {
             let transaction = TransactionInPartition {
@@ -82,7 +82,7 @@ impl Abort {
             };
             return Ok((transaction, None));
         }
-        let open = self.open(admin, of).await?;
+        let open = self.open(admin, partition).await?;
         let producer = open.producer.id;
         let transaction = open.producer.transaction();
         let mut ids = admin.transactional_ids([producer].into()).await?;
@@ -91,19 +91,27 @@ impl Abort {
     }
 
     /// Returns the open transaction that begins at the offset.
-    async fn open(&self, admin: &Admin, of: &TopicPartition) -> Result<OpenTransaction, Failure> {
+    async fn open(
+        &self,
+        admin: &Admin,
+        topic_partition: &TopicPartition,
+    ) -> Result<OpenTransaction, Failure> {
         let mut open = Vec::new();
-        for (of, producers) in admin.describe_producers([of.clone()]).await? {
-            open.extend(open_transactions([(of, producers?)], TimestampMs(i64::MAX)));
+        for (topic_partition, producers) in
+            admin.describe_producers([topic_partition.clone()]).await?
+        {
+            open.extend(open_transactions([(topic_partition, producers?)], TimestampMs(i64::MAX)));
         }
         let since = Offset(self.start_offset.unwrap_or(-1));
         open.into_iter().find(|one| one.since == since).ok_or_else(|| {
-            let topic = &of.topic;
-            let partition = of.partition;
-            Failure::missing(format!("no open transaction begins at offset {since} of {of}"))
-                .advise(format!(
-                    "`sapwood txn producers {topic}:{partition} --open` lists open transactions"
-                ))
+            let topic = &topic_partition.topic;
+            let partition = topic_partition.partition;
+            Failure::missing(format!(
+                "no open transaction begins at offset {since} of {topic_partition}"
+            ))
+            .advise(format!(
+                "`sapwood txn producers {topic}:{partition} --open` lists open transactions"
+            ))
         })
     }
 }

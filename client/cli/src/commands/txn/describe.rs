@@ -45,8 +45,8 @@ impl Describe {
 
 fn page(id: &str, described: &TransactionDescription, now: TimestampMs) -> Page {
     let mut partitions = Listing::new(PARTITIONS);
-    for of in &described.partitions {
-        partitions.row([(&of.topic).into(), of.partition.into()]);
+    for topic_partition in &described.partitions {
+        partitions.row([(&topic_partition.topic).into(), topic_partition.partition.into()]);
     }
     Page::new("transactional_id", id)
         .fact("state", described.state.as_str())

@@ -65,13 +65,15 @@ impl FindHanging {
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());
-            replicated.filter(|(metadata, of)| self.covers(metadata, of)).map(|(_, of)| of)
+            replicated
+                .filter(|(metadata, partition)| self.covers(metadata, partition))
+                .map(|(_, partition)| partition)
         });
         let producers = admin.describe_producers(partitions).await?;
         let mut outcome = Outcome::default();
         let answered = producers
             .into_iter()
-            .filter_map(|(of, producers)| Some((of, outcome.record(producers)?)));
+            .filter_map(|(partition, producers)| Some((partition, outcome.record(producers)?)));
         let idle_since = self.open_for.as_ref().map(|idle| before_now(idle.0));
         let open = open_transactions(answered, idle_since.unwrap_or(TimestampMs(i64::MAX)));
         let mut listing = Listing::new(COLUMNS).unabridged();
@@ -82,8 +84,8 @@ impl FindHanging {
         outcome.done()
     }
 
-    fn covers(&self, metadata: &Partition, of: &TopicPartition) -> bool {
-        self.topic.as_ref().is_none_or(|target| target.covers(of))
+    fn covers(&self, metadata: &Partition, partition: &TopicPartition) -> bool {
+        self.topic.as_ref().is_none_or(|target| target.covers(partition))
             && self.broker.is_none_or(|id| metadata.replicas.contains(&NodeId(id)))
     }
 }
@@ -94,12 +96,12 @@ fn before_now(time: Duration) -> TimestampMs {
 }
 
 fn row(hanging: &OpenTransaction) -> [Cell; 8] {
-    let of = &hanging.partition;
+    let topic_partition = &hanging.partition;
     let producer = &hanging.producer;
-    let target = format!("{}:{}", of.topic, of.partition);
+    let target = format!("{}:{}", topic_partition.topic, topic_partition.partition);
     [
-        (&of.topic).into(),
-        of.partition.into(),
+        (&topic_partition.topic).into(),
+        topic_partition.partition.into(),
         producer.id.into(),
         producer.epoch.into(),
         producer.coordinator_epoch.into(),

@@ -43,7 +43,8 @@ const COLUMNS: &[Column] = &[
 impl Producers {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let mut topics: Vec<TopicName> = self.topics.iter().map(|of| of.topic().clone()).collect();
+        let mut topics: Vec<TopicName> =
+            self.topics.iter().map(|partition| partition.topic().clone()).collect();
         topics.sort_unstable();
         topics.dedup();
         let view = require(admin.cluster(), &topics).await?;
@@ -53,11 +54,11 @@ impl Producers {
         }
         let mut listing = Listing::new(COLUMNS);
         let mut outcome = Outcome::default();
-        for (of, producers) in admin.describe_producers(wanted).await? {
+        for (partition, producers) in admin.describe_producers(wanted).await? {
             let producers = outcome.record(producers).unwrap_or_default();
             for producer in producers {
                 if !self.open || producer.open_since.is_some() {
-                    listing.row(row(&of, &producer));
+                    listing.row(row(&partition, &producer));
                 }
             }
         }
@@ -66,10 +67,10 @@ impl Producers {
     }
 }
 
-fn row(of: &TopicPartition, producer: &ActiveProducer) -> [Cell; 8] {
+fn row(topic_partition: &TopicPartition, producer: &ActiveProducer) -> [Cell; 8] {
     [
-        (&of.topic).into(),
-        of.partition.into(),
+        (&topic_partition.topic).into(),
+        topic_partition.partition.into(),
         producer.id.into(),
         producer.epoch.into(),
         producer.last_sequence.get().into(),

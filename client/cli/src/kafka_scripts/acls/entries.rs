@@ -210,8 +210,9 @@ fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, JavaEx
             hosts.push(ANY.to_owned());
         }
         for principal in principals(parsed, principal_option)? {
-            let of = |host: &String| (principal.clone(), host.trim().to_owned(), permission);
-            grantees.extend(hosts.iter().map(of));
+            let grantee_at =
+                |host: &String| (principal.clone(), host.trim().to_owned(), permission);
+            grantees.extend(hosts.iter().map(grantee_at));
         }
     }
     Ok(grantees)

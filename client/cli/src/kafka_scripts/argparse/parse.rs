@@ -213,10 +213,10 @@ impl State<'_> {
 
     /// Returns the argument with this name or unambiguous abbreviation.
     fn resolve(&self, flag: &str) -> Result<Option<&'static Arg>, Stop> {
-        let with = |of: &dyn Fn(&str) -> bool| {
+        let with = |predicate: &dyn Fn(&str) -> bool| {
             let arg = self.level.args();
             arg.flat_map(|arg| arg.flags.iter().map(move |flag| (*flag, arg)))
-                .filter(|(flag, _)| of(flag))
+                .filter(|(flag, _)| predicate(flag))
                 .collect::<Vec<_>>()
         };
         if let Some((_, arg)) = with(&|known| known == flag).first() {

@@ -127,12 +127,12 @@ impl Invocation {
         })?;
         let Some(position) = self.position else { return Ok(consumer.subscribe([topic])?) };
         let number = self.parsed.value(options::PARTITION)?.and_then(|text| text.parse().ok());
-        let of = TopicPartition { topic, partition: PartitionIndex(number.unwrap_or(0)) };
-        consumer.assign([of.clone()]);
+        let partition = TopicPartition { topic, partition: PartitionIndex(number.unwrap_or(0)) };
+        consumer.assign([partition.clone()]);
         match position {
-            Position::Start => consumer.seek_to(&of, OffsetAt::Start),
-            Position::End => consumer.seek_to(&of, OffsetAt::End),
-            Position::At(offset) => consumer.seek(&of, Offset(offset)),
+            Position::Start => consumer.seek_to(&partition, OffsetAt::Start),
+            Position::End => consumer.seek_to(&partition, OffsetAt::End),
+            Position::At(offset) => consumer.seek(&partition, Offset(offset)),
         }
         Ok(())
     }

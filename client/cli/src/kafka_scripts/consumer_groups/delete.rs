@@ -111,11 +111,13 @@ impl Invocation<'_> {
         let refusal = match self.client.admin.delete_offsets(&group, &partitions).await {
             Ok(each) => {
                 let refusal = each.iter().find_map(|(_, deleted)| deleted.as_ref().err()).cloned();
-                outcomes.extend(each.into_iter().map(|(of, deleted)| outcome(&of, deleted)));
+                outcomes.extend(
+                    each.into_iter().map(|(partition, deleted)| outcome(&partition, deleted)),
+                );
                 refusal
             }
             Err(error) => {
-                let refused = |of| outcome(of, Err(error.clone()));
+                let refused = |partition| outcome(partition, Err(error.clone()));
                 outcomes.extend(partitions.iter().map(refused));
                 Some(error)
             }
@@ -135,8 +137,10 @@ impl Invocation<'_> {
         for (name, topic) in self.client.admin.describe_topics(&topics, 2000).await? {
             match topic {
                 Ok(topic) => {
-                    let of = |index| TopicPartition { topic: name.clone(), partition: index };
-                    partitions.extend(topic.partitions.iter().map(|found| of(found.index)));
+                    let topic_partition =
+                        |index| TopicPartition { topic: name.clone(), partition: index };
+                    partitions
+                        .extend(topic.partitions.iter().map(|found| topic_partition(found.index)));
                 }
                 Err(error) => {
                     let missing = TopicPartition { topic: name, partition: PartitionIndex(-1) };
@@ -151,10 +155,13 @@ impl Invocation<'_> {
 }
 
 fn outcome(
-    of: &TopicPartition,
+    topic_partition: &TopicPartition,
     deleted: Result<(), Error>,
 ) -> ((String, i32), Option<JavaException>) {
-    ((of.topic.to_string(), of.partition.get()), deleted.err().map(JavaException::from))
+    (
+        (topic_partition.topic.to_string(), topic_partition.partition.get()),
+        deleted.err().map(JavaException::from),
+    )
 }
 
 fn summary(group: &str, refusal: Option<&Error>, output: &mut Output) {

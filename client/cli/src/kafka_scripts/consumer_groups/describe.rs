@@ -118,8 +118,10 @@ impl Invocation<'_> {
         if !verbose {
             header.remove(3);
         }
-        let widest = |of: fn(&Row) -> usize| rows.iter().map(of).max().unwrap_or(0).max(15);
-        let mut widths = vec![widest(|row| row.group.len()), widest(|row| row.of.topic.len()), 10];
+        let widest =
+            |width_of: fn(&Row) -> usize| rows.iter().map(width_of).max().unwrap_or(0).max(15);
+        let mut widths =
+            vec![widest(|row| row.group.len()), widest(|row| row.partition.topic.len()), 10];
         widths.extend(if verbose { vec![15; 4] } else { vec![15; 3] });
         widths.extend([widest(|row| row.consumer.len()), widest(|row| row.host.len()), 0]);
         let header = header.into_iter().map(str::to_owned).collect();

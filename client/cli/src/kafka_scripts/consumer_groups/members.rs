@@ -36,8 +36,8 @@ impl Invocation<'_> {
 impl Table {
     fn of(group: &GroupDescription, verbose: bool) -> Self {
         let members = &group.members;
-        let widest = |least: usize, of: &dyn Fn(&GroupMember) -> usize| {
-            members.iter().map(of).max().unwrap_or(0).max(least)
+        let widest = |least: usize, width_of: &dyn Fn(&GroupMember) -> usize| {
+            members.iter().map(width_of).max().unwrap_or(0).max(least)
         };
         let instances = members.iter().any(|member| member.instance_id.is_some());
         let group_width = if members.is_empty() { 15 } else { group.group.len().max(15) };

@@ -17,12 +17,15 @@ const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.
 pub(super) fn rows(plan: &Plan) -> Vec<(&TopicPartition, &Offset)> {
-    hash_order(plan.iter().collect(), |(of, _)| partition_hash(of))
+    hash_order(plan.iter().collect(), |(partition, _)| partition_hash(partition))
 }
 
 /// Prints the plans of several groups as a table.
 pub(super) fn print(plans: &[(String, Plan)], output: &mut Output) {
-    let topics = plans.iter().flat_map(|(_, plan)| plan.keys()).map(|of| of.topic.len());
+    let topics = plans
+        .iter()
+        .flat_map(|(_, plan)| plan.keys())
+        .map(|topic_partition| topic_partition.topic.len());
     let group = plans.iter().map(|(group, _)| group.len()).max().unwrap_or(0).max(15);
     let widths = [group, topics.max().unwrap_or(0).max(15), 10, 0];
     if !plans.is_empty() {
@@ -30,9 +33,13 @@ pub(super) fn print(plans: &[(String, Plan)], output: &mut Output) {
         output.text(format!("\n{}", columns(&header, &widths)));
     }
     for (group, plan) in plans {
-        for (of, offset) in rows(plan) {
-            let cells =
-                [group.clone(), of.topic.to_string(), of.partition.to_string(), offset.to_string()];
+        for (topic_partition, offset) in rows(plan) {
+            let cells = [
+                group.clone(),
+                topic_partition.topic.to_string(),
+                topic_partition.partition.to_string(),
+                offset.to_string(),
+            ];
             output.text(format!("\n{}", columns(&cells, &widths)));
         }
     }
@@ -43,11 +50,15 @@ pub(super) fn print(plans: &[(String, Plan)], output: &mut Output) {
 pub(super) fn csv(plans: &[(String, Plan)], single: bool) -> String {
     let mut text = String::new();
     for (group, plan) in plans {
-        for (of, offset) in rows(plan) {
+        for (topic_partition, offset) in rows(plan) {
             if !single {
                 text.push_str(&format!("{},", field(group)));
             }
-            text.push_str(&format!("{},{},{offset}\n", field(&of.topic), of.partition));
+            text.push_str(&format!(
+                "{},{},{offset}\n",
+                field(&topic_partition.topic),
+                topic_partition.partition
+            ));
         }
     }
     text
@@ -75,8 +86,8 @@ pub(super) fn parse(
         let [topic, partition, offset] = rest;
         let partition = PartitionIndex(partition.parse().map_err(|_| malformed(line))?);
         let offset = Offset(offset.parse().map_err(|_| malformed(line))?);
-        let of = TopicPartition { topic: topic_name(topic)?, partition };
-        plans.entry(group.to_owned()).or_default().insert(of, offset);
+        let topic_partition = TopicPartition { topic: topic_name(topic)?, partition };
+        plans.entry(group.to_owned()).or_default().insert(topic_partition, offset);
     }
     Ok(plans)
 }

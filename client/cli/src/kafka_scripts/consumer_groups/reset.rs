@@ -53,8 +53,9 @@ impl Invocation<'_> {
         self.check(&partitions).await?;
         let plan = self.plan(group, &partitions, output).await?;
         if self.parsed.has(EXECUTE) && !self.parsed.has(DRY_RUN) && !plan.is_empty() {
-            let commit =
-                |(of, offset): (&TopicPartition, &_)| (of.clone(), CommittedOffset::at(*offset));
+            let commit = |(partition, offset): (&TopicPartition, &_)| {
+                (partition.clone(), CommittedOffset::at(*offset))
+            };
             self.client.admin.commit_offsets(group, &plan.iter().map(commit).collect()).await?;
         }
         Ok(plan)
@@ -80,8 +81,10 @@ impl Invocation<'_> {
     pub(super) async fn named_partitions(&self) -> Result<Vec<TopicPartition>, JavaException> {
         let (mut partitions, whole) = self.topic_arguments()?;
         for topic in self.topics(&whole).await? {
-            let of = |index| TopicPartition { topic: topic.name.clone(), partition: index };
-            partitions.extend(topic.partitions.iter().map(|partition| of(partition.index)));
+            let topic_partition =
+                |index| TopicPartition { topic: topic.name.clone(), partition: index };
+            partitions
+                .extend(topic.partitions.iter().map(|partition| topic_partition(partition.index)));
         }
         Ok(partitions)
     }
@@ -90,21 +93,25 @@ impl Invocation<'_> {
     pub(super) async fn check(&self, partitions: &[TopicPartition]) -> Result<(), JavaException> {
         let topics = self.topics_of(partitions).await;
         let topics = topics.map_err(|exception| exception.in_execution().in_runtime())?;
-        let describe = |of: &TopicPartition| {
-            let topic = topics.iter().find(|topic| topic.name == of.topic)?;
-            topic.partitions.iter().find(|partition| partition.index == of.partition)
+        let describe = |topic_partition: &TopicPartition| {
+            let topic = topics.iter().find(|topic| topic.name == topic_partition.topic)?;
+            topic.partitions.iter().find(|partition| partition.index == topic_partition.partition)
         };
         let listed = |is_invalid: &dyn Fn(&TopicPartition) -> bool| {
-            let names: Vec<String> =
-                partitions.iter().filter(|of| is_invalid(of)).map(ToString::to_string).collect();
+            let names: Vec<String> = partitions
+                .iter()
+                .filter(|topic_partition| is_invalid(topic_partition))
+                .map(ToString::to_string)
+                .collect();
             Some(names.join(",")).filter(|names| !names.is_empty())
         };
-        if let Some(names) = listed(&|of| describe(of).is_none()) {
+        if let Some(names) = listed(&|topic_partition| describe(topic_partition).is_none()) {
             let message = format!("The partitions \"{names}\" do not exist");
             return Err(JavaException::kafka("UnknownTopicOrPartitionException", message));
         }
-        if let Some(names) = listed(&|of| describe(of).is_some_and(|found| found.leader.is_none()))
-        {
+        if let Some(names) = listed(&|topic_partition| {
+            describe(topic_partition).is_some_and(|found| found.leader.is_none())
+        }) {
             let message = format!("The partitions \"{names}\" have no leader");
             return Err(JavaException::kafka("LeaderNotAvailableException", message));
         }

@@ -14,7 +14,7 @@ use crate::kafka_scripts::JavaException;
 #[derive(Clone, Debug)]
 pub(super) struct Row {
     pub(super) group: String,
-    pub(super) of: TopicPartition,
+    pub(super) partition: TopicPartition,
     pub(super) leader_epoch: Option<LeaderEpoch>,
     pub(super) offset: Option<Offset>,
     pub(super) end: Option<Offset>,
@@ -32,8 +32,11 @@ impl Row {
     /// Returns the cells, in the order of the columns.
     pub(super) fn cells(&self, verbose: bool) -> Vec<String> {
         let or_missing = |text: Option<String>| text.unwrap_or_else(|| MISSING.into());
-        let mut cells =
-            vec![self.group.clone(), self.of.topic.to_string(), self.of.partition.to_string()];
+        let mut cells = vec![
+            self.group.clone(),
+            self.partition.topic.to_string(),
+            self.partition.partition.to_string(),
+        ];
         if verbose {
             cells.push(or_missing(self.leader_epoch.map(|epoch| epoch.to_string())));
         }
@@ -62,7 +65,7 @@ impl Invocation<'_> {
             rows.extend(self.rows_of(group, &member.assignment, &committed, &owner).await?);
         }
         let remaining: Vec<TopicPartition> =
-            committed.keys().filter(|of| !assigned.contains(of)).cloned().collect();
+            committed.keys().filter(|partition| !assigned.contains(partition)).cloned().collect();
         let unassigned = (MISSING.into(), MISSING.into(), MISSING.into());
         rows.extend(self.rows_of(group, &remaining, &committed, &unassigned).await?);
         Ok(rows)
@@ -93,20 +96,21 @@ impl Invocation<'_> {
                     partition: partition.index,
                 })
             })
-            .filter(|of| partitions.contains(of))
+            .filter(|topic_partition| partitions.contains(topic_partition))
             .collect();
         let ends = self.offsets_at(&led, OffsetAt::End).await?;
         let mut partitions = partitions.to_vec();
         partitions.sort();
-        let row = |of: TopicPartition| {
-            let committed: Option<&CommittedOffset> = committed.get(&of).and_then(Option::as_ref);
+        let row = |topic_partition: TopicPartition| {
+            let committed: Option<&CommittedOffset> =
+                committed.get(&topic_partition).and_then(Option::as_ref);
             let epoch = committed.map(|at| at.leader_epoch);
             Row {
                 group: group.group.clone(),
                 leader_epoch: epoch.filter(|epoch| *epoch != LeaderEpoch::NONE),
                 offset: committed.map(|at| at.offset),
-                end: ends.get(&of).copied().flatten(),
-                of,
+                end: ends.get(&topic_partition).copied().flatten(),
+                partition: topic_partition,
                 consumer: consumer.clone(),
                 host: host.clone(),
                 client: client.clone(),
@@ -122,10 +126,10 @@ impl Invocation<'_> {
         partitions: &[TopicPartition],
         at: OffsetAt,
     ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, JavaException> {
-        let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+        let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
         let failed = |error| JavaException::wrapped(error).in_runtime();
         let listed = self.client.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
         let listed = listed.map_err(failed)?.into_iter();
-        listed.map(|(of, listed)| Ok((of, listed.map_err(failed)?.offset))).collect()
+        listed.map(|(partition, listed)| Ok((partition, listed.map_err(failed)?.offset))).collect()
     }
 }

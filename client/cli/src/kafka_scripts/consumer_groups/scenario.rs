@@ -23,7 +23,7 @@ impl Invocation<'_> {
         let parsed = self.parsed;
         if parsed.has(TO_OFFSET) {
             let offset = parsed.number(TO_OFFSET)?.map_or(Offset(0), Offset);
-            let wanted = partitions.iter().map(|of| (of.clone(), offset)).collect();
+            let wanted = partitions.iter().map(|partition| (partition.clone(), offset)).collect();
             self.within_range(wanted).await
         } else if parsed.has(TO_EARLIEST) {
             self.reset_to(partitions, OffsetAt::Start).await
@@ -49,7 +49,10 @@ impl Invocation<'_> {
 
     async fn reset_to(&self, partitions: &[TopicPartition], at: OffsetAt) -> Result<Plan, Stop> {
         let offsets = self.offsets_at(partitions, at).await?;
-        Ok(offsets.into_iter().map(|(of, offset)| (of, offset.unwrap_or(Offset(0)))).collect())
+        Ok(offsets
+            .into_iter()
+            .map(|(partition, offset)| (partition, offset.unwrap_or(Offset(0))))
+            .collect())
     }
 
     /// Limits the requested offsets to the range of each partition.
@@ -57,9 +60,9 @@ impl Invocation<'_> {
         let partitions: Vec<TopicPartition> = wanted.keys().cloned().collect();
         let starts = self.offsets_at(&partitions, OffsetAt::Start).await?;
         let ends = self.offsets_at(&partitions, OffsetAt::End).await?;
-        for (of, offset) in &mut wanted {
-            let start = starts.get(of).copied().flatten().unwrap_or(Offset(0));
-            let end = ends.get(of).copied().flatten().unwrap_or(*offset);
+        for (partition, offset) in &mut wanted {
+            let start = starts.get(partition).copied().flatten().unwrap_or(Offset(0));
+            let end = ends.get(partition).copied().flatten().unwrap_or(*offset);
             *offset = (*offset).max(start).min(end);
         }
         Ok(wanted)
@@ -75,15 +78,19 @@ impl Invocation<'_> {
         let (found, without_offset): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|(_, offset)| offset.is_some());
         let without_offset: Vec<TopicPartition> =
-            without_offset.into_iter().map(|(of, _)| of).collect();
-        for of in hash_order(without_offset.clone(), partition_hash) {
+            without_offset.into_iter().map(|(topic_partition, _)| topic_partition).collect();
+        for topic_partition in hash_order(without_offset.clone(), partition_hash) {
             output.line(format!(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
-                of.partition, of.topic
+                topic_partition.partition, topic_partition.topic
             ));
         }
         let mut plan = self.reset_to(&without_offset, OffsetAt::End).await?;
-        plan.extend(found.into_iter().filter_map(|(of, offset)| Some((of, offset?))));
+        plan.extend(
+            found
+                .into_iter()
+                .filter_map(|(topic_partition, offset)| Some((topic_partition, offset?))),
+        );
         Ok(plan)
     }
 
@@ -110,19 +117,26 @@ impl Invocation<'_> {
         partitions: &[TopicPartition],
         committed: &GroupOffsets,
     ) -> Result<Plan, Stop> {
-        let without: Vec<TopicPartition> =
-            partitions.iter().filter(|of| commit_of(committed, of).is_none()).cloned().collect();
+        let without: Vec<TopicPartition> = partitions
+            .iter()
+            .filter(|partition| commit_of(committed, partition).is_none())
+            .cloned()
+            .collect();
         let mut plan = self.reset_to(&without, OffsetAt::End).await?;
-        let known =
-            partitions.iter().filter_map(|of| Some((of.clone(), commit_of(committed, of)?.offset)));
+        let known = partitions.iter().filter_map(|partition| {
+            Some((partition.clone(), commit_of(committed, partition)?.offset))
+        });
         plan.extend(known);
         Ok(plan)
     }
 }
 
 /// Returns the valid committed offset for a partition, if there is one.
-fn commit_of<'a>(committed: &'a GroupOffsets, of: &TopicPartition) -> Option<&'a CommittedOffset> {
-    committed.get(of)?.as_ref()
+fn commit_of<'a>(
+    committed: &'a GroupOffsets,
+    partition: &TopicPartition,
+) -> Option<&'a CommittedOffset> {
+    committed.get(partition)?.as_ref()
 }
 
 fn shifted(
@@ -130,10 +144,10 @@ fn shifted(
     committed: &GroupOffsets,
     by: i64,
 ) -> Result<Plan, JavaException> {
-    let shift = |of: &TopicPartition| match commit_of(committed, of) {
-        Some(at) => Ok((of.clone(), Offset(at.offset.get().saturating_add(by)))),
+    let shift = |partition: &TopicPartition| match commit_of(committed, partition) {
+        Some(at) => Ok((partition.clone(), Offset(at.offset.get().saturating_add(by)))),
         None => Err(JavaException::illegal_argument(format!(
-            "Cannot shift offset for partition {of} since there is no current committed offset"
+            "Cannot shift offset for partition {partition} since there is no current committed offset"
         ))),
     };
     partitions.iter().map(shift).collect()

@@ -58,7 +58,8 @@ impl Invocation<'_> {
         &self,
         partitions: &[TopicPartition],
     ) -> Result<Vec<TopicDescription>, JavaException> {
-        let names: BTreeSet<&TopicName> = partitions.iter().map(|of| &of.topic).collect();
+        let names: BTreeSet<&TopicName> =
+            partitions.iter().map(|partition| &partition.topic).collect();
         self.topics(&names.into_iter().cloned().collect::<Vec<_>>()).await
     }
 

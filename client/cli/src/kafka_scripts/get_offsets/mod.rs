@@ -91,7 +91,11 @@ async fn partitions(
     let topics = topics.filter(|topic| filter.matches_topic(&topic.name)).collect();
     let topics = hash_map_order(topics, |topic| topic.name.to_string());
     let partitions = topics.into_iter().flat_map(|topic| topic.topic_partitions());
-    Ok(partitions.filter(|of| filter.matches(&of.topic, of.partition.get())).collect())
+    Ok(partitions
+        .filter(|topic_partition| {
+            filter.matches(&topic_partition.topic, topic_partition.partition.get())
+        })
+        .collect())
 }
 
 async fn print(
@@ -100,18 +104,21 @@ async fn print(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), JavaException> {
-    let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
+    let wanted = partitions.iter().map(|topic_partition| (topic_partition.clone(), at)).collect();
     let mut listed = client.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?;
     let mut found: Vec<(String, &TopicName, i32, i64)> = Vec::new();
-    for of in partitions {
-        match listed.remove(of) {
-            Some(Ok(listed)) => found.extend(
-                listed
-                    .offset
-                    .map(|offset| (of.to_string(), &of.topic, of.partition.get(), offset.get())),
-            ),
+    for topic_partition in partitions {
+        match listed.remove(topic_partition) {
+            Some(Ok(listed)) => found.extend(listed.offset.map(|offset| {
+                (
+                    topic_partition.to_string(),
+                    &topic_partition.topic,
+                    topic_partition.partition.get(),
+                    offset.get(),
+                )
+            })),
             Some(Err(error)) => output.error(format!(
-                "Skip getting offsets for topic-partition {of} due to error: {}",
+                "Skip getting offsets for topic-partition {topic_partition} due to error: {}",
                 JavaException::from(error)
             )),
             None => {}

@@ -55,9 +55,9 @@ pub fn duplicates<T: Clone + Eq + Hash>(items: &[T], hash: impl Fn(&T) -> u32) -
 }
 
 /// Returns the `hashCode` of Kafka's `TopicPartition`.
-pub fn partition_hash(of: &TopicPartition) -> u32 {
-    let partition = of.partition.get().cast_unsigned();
-    partition.wrapping_add(31).wrapping_mul(31).wrapping_add(string_hash(&of.topic))
+pub fn partition_hash(topic_partition: &TopicPartition) -> u32 {
+    let partition = topic_partition.partition.get().cast_unsigned();
+    partition.wrapping_add(31).wrapping_mul(31).wrapping_add(string_hash(&topic_partition.topic))
 }
 
 /// Returns the `String.hashCode`, which is based on UTF-16.

@@ -51,8 +51,8 @@ pub(in crate::kafka_scripts) fn tokens(text: &str) -> Vec<&str> {
 }
 
 /// Returns the end of the run of matching bytes that begins at `from`.
-fn run(text: &[u8], from: usize, of: impl Fn(u8) -> bool) -> usize {
-    from + text.iter().skip(from).take_while(|c| of(**c)).count()
+fn run(text: &[u8], from: usize, predicate: impl Fn(u8) -> bool) -> usize {
+    from + text.iter().skip(from).take_while(|c| predicate(**c)).count()
 }
 
 fn token_end(text: &[u8]) -> usize {

@@ -22,12 +22,12 @@ pub(super) type Replicas = BTreeMap<TopicPartition, Vec<NodeId>>;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Replica {
     pub(super) broker: NodeId,
-    pub(super) of: TopicPartition,
+    pub(super) partition: TopicPartition,
 }
 
 impl fmt::Display for Replica {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.of, self.broker)
+        write!(f, "{}-{}", self.partition, self.broker)
     }
 }
 
@@ -66,8 +66,9 @@ impl Assignment {
                 )));
             }
             let named = replicas.iter().zip(log_dirs).filter(|(_, log_dir)| log_dir != ANY);
-            let named = named
-                .map(|(broker, log_dir)| (Replica { broker: *broker, of: id.clone() }, log_dir));
+            let named = named.map(|(broker, log_dir)| {
+                (Replica { broker: *broker, partition: id.clone() }, log_dir)
+            });
             self.log_dirs.extend(named);
         }
         self.partitions.push((id, replicas));
@@ -133,7 +134,7 @@ fn entries<'a>(file: &'a Value, name: &str) -> Result<&'a [Value], JavaException
 pub(super) fn to_json(replicas: &Replicas, log_dirs: &BTreeMap<Replica, String>) -> Value {
     let entry = |(id, replicas): (&TopicPartition, &Vec<NodeId>)| {
         let log_dir = |broker: &NodeId| {
-            let replica = Replica { broker: *broker, of: id.clone() };
+            let replica = Replica { broker: *broker, partition: id.clone() };
             log_dirs.get(&replica).map_or(ANY, String::as_str)
         };
         json!({

@@ -121,14 +121,14 @@ fn check_brokers(view: &ClusterView, targets: &Replicas) -> Result<(), JavaExcep
 }
 
 /// Returns the current replicas of these partitions.
-fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, JavaException> {
-    let topics: BTreeSet<String> = of.keys().map(|id| id.topic.to_string()).collect();
+fn current(view: &ClusterView, assignment: &Replicas) -> Result<Replicas, JavaException> {
+    let topics: BTreeSet<String> = assignment.keys().map(|id| id.topic.to_string()).collect();
     existing(view, topics.into_iter().collect())?;
-    let missing: Vec<_> = of.keys().filter(|id| view.partition(id).is_none()).collect();
+    let missing: Vec<_> = assignment.keys().filter(|id| view.partition(id).is_none()).collect();
     if missing.is_empty() {
         let current_replicas =
             |id: &TopicPartition| Some((id.clone(), view.partition(id)?.replicas.clone()));
-        return Ok(of.keys().filter_map(current_replicas).collect());
+        return Ok(assignment.keys().filter_map(current_replicas).collect());
     }
     let missing = hash_order(missing, |id| partition_hash(id));
     let message = format!("Unable to find partition: {}", join(missing, ", "));

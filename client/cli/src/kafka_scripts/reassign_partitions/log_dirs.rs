@@ -31,7 +31,7 @@ pub(super) async fn locations(
 ) -> Result<BTreeMap<Replica, Location>, JavaException> {
     let mut by_broker: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
     for replica in replicas {
-        by_broker.entry(replica.broker).or_default().push(replica.of);
+        by_broker.entry(replica.broker).or_default().push(replica.partition);
     }
     let mut locations = BTreeMap::new();
     for (broker, partitions) in by_broker {
@@ -40,13 +40,13 @@ pub(super) async fn locations(
             .log_dirs_with(broker, &partitions)
             .await
             .map_err(JavaException::wrapped)?;
-        for of in partitions {
-            locations.insert(Replica { broker, of }, Location::default());
+        for partition in partitions {
+            locations.insert(Replica { broker, partition }, Location::default());
         }
         for (path, dir) in dirs {
             for found in dir.map(|dir| dir.partitions).unwrap_or_default() {
                 let location =
-                    locations.entry(Replica { broker, of: found.partition }).or_default();
+                    locations.entry(Replica { broker, partition: found.partition }).or_default();
                 let which =
                     if found.is_future { &mut location.future } else { &mut location.current };
                 *which = Some(path.clone());
@@ -87,11 +87,11 @@ pub(super) async fn start_moves(
     let began = Instant::now();
     loop {
         for replica in try_moves(client, &pending).await? {
-            let Replica { of, broker } = &replica;
+            let Replica { partition, broker } = &replica;
             let log_dir = pending.remove(&replica);
             let log_dir = log_dir.unwrap_or_default();
             output.line(format!(
-                "Successfully started moving log directory to {log_dir} for replica {of} with broker {broker} "
+                "Successfully started moving log directory to {log_dir} for replica {partition} with broker {broker} "
             ));
         }
         if pending.is_empty() {
@@ -115,14 +115,17 @@ async fn try_moves(
 ) -> Result<BTreeSet<Replica>, JavaException> {
     let mut by_broker: BTreeMap<NodeId, BTreeMap<TopicPartition, String>> = BTreeMap::new();
     for (replica, log_dir) in wanted {
-        by_broker.entry(replica.broker).or_default().insert(replica.of.clone(), log_dir.clone());
+        by_broker
+            .entry(replica.broker)
+            .or_default()
+            .insert(replica.partition.clone(), log_dir.clone());
     }
     let mut started = BTreeSet::new();
     for (broker, targets) in by_broker {
         let each =
             client.admin.move_replicas(broker, &targets).await.map_err(JavaException::wrapped)?;
-        for (of, outcome) in each {
-            let replica = Replica { broker, of };
+        for (partition, outcome) in each {
+            let replica = Replica { broker, partition };
             match outcome {
                 Ok(()) => {
                     started.insert(replica);
@@ -141,11 +144,11 @@ async fn try_moves(
 
 /// Returns the progress of a move to the wanted directory, and whether it has ended.
 pub(super) fn progress(replica: &Replica, location: &Location, wanted: &str) -> (String, bool) {
-    let Replica { broker, of } = replica;
+    let Replica { broker, partition } = replica;
     match (&location.current, &location.future) {
         (None, _) => (
             format!(
-                "Partition {of} is not found in any live log dir on broker {broker}. There is likely an offline log directory on \
+                "Partition {partition} is not found in any live log dir on broker {broker}. There is likely an offline log directory on \
                  the broker."
             ),
             false,
@@ -155,7 +158,7 @@ pub(super) fn progress(replica: &Replica, location: &Location, wanted: &str) -> 
         }
         (_, Some(future)) => (
             format!(
-                "Partition {of} on broker {broker} is being moved to log dir {future} instead of {wanted}."
+                "Partition {partition} on broker {broker} is being moved to log dir {future} instead of {wanted}."
             ),
             false,
         ),
@@ -164,7 +167,7 @@ pub(super) fn progress(replica: &Replica, location: &Location, wanted: &str) -> 
         }
         (Some(current), None) => (
             format!(
-                "Partition {of} on broker {broker} is not being moved from log dir {current} to {wanted}."
+                "Partition {partition} on broker {broker} is not being moved from log dir {current} to {wanted}."
             ),
             true,
         ),

@@ -109,9 +109,9 @@ fn existing(view: &ClusterView, topics: Vec<String>) -> Result<Vec<&Arc<Topic>>,
 }
 
 /// Returns all replicas on live brokers.
-fn replicas_of(of: &Replicas, view: &ClusterView) -> impl Iterator<Item = Replica> {
-    let replicas = of.iter().flat_map(|(id, brokers)| {
-        brokers.iter().map(|broker| Replica { broker: *broker, of: id.clone() })
+fn replicas_of(assignment: &Replicas, view: &ClusterView) -> impl Iterator<Item = Replica> {
+    let replicas = assignment.iter().flat_map(|(id, brokers)| {
+        brokers.iter().map(|broker| Replica { broker: *broker, partition: id.clone() })
     });
     replicas.filter(|replica| view.brokers.contains_key(&replica.broker))
 }

@@ -139,16 +139,20 @@ pub(super) fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
-async fn delete(client: &LazyAdmin, of: &Resource, names: &[&str]) -> Result<(), JavaException> {
+async fn delete(
+    client: &LazyAdmin,
+    resource: &Resource,
+    names: &[&str],
+) -> Result<(), JavaException> {
     let changes: Vec<_> =
         names.iter().map(|name| ((*name).to_owned(), ConfigChange::Delete)).collect();
-    alter(client, of, &changes).await
+    alter(client, resource, &changes).await
 }
 
 async fn alter(
     client: &LazyAdmin,
-    of: &Resource,
+    resource: &Resource,
     changes: &[(String, ConfigChange)],
 ) -> Result<(), JavaException> {
-    client.admin.alter_configs(of, changes, false).await.map_err(JavaException::wrapped)
+    client.admin.alter_configs(resource, changes, false).await.map_err(JavaException::wrapped)
 }

@@ -46,7 +46,8 @@ pub(super) async fn run(
         let what =
             format!("Failed to describe producers for {} partitions on broker {at}", batch.len());
         let found = found.map_err(|error| failure_message(what, error))?;
-        let found = sized_order(found, batch.len(), |(of, _)| partition_hash(of));
+        let found =
+            sized_order(found, batch.len(), |(topic_partition, _)| partition_hash(topic_partition));
         open.extend(open_transactions(found, idle_since));
     }
     let hanging = hanging(client, in_order(&open)).await?;
@@ -90,7 +91,7 @@ async fn partitions(
         let replicated = topic.partitions.iter().zip(topic.topic_partitions());
         let on_broker = replicated
             .filter(|(metadata, _)| broker.is_none_or(|id| metadata.replicas.contains(&id)));
-        on_broker.map(|(_, of)| of)
+        on_broker.map(|(_, partition)| partition)
     });
     Ok(partitions.collect())
 }
@@ -105,7 +106,7 @@ async fn producers(
         None => client.admin.describe_producers(partitions.iter().cloned()).await?,
     };
     // A single failure makes the whole command fail.
-    each.into_iter().map(|(of, producers)| Ok((of, producers?))).collect()
+    each.into_iter().map(|(partition, producers)| Ok((partition, producers?))).collect()
 }
 
 /// Sorts transactions by producer, in the order of a `HashMap`.
@@ -118,8 +119,9 @@ fn in_order(open: &[OpenTransaction]) -> Vec<OpenTransaction> {
         (id ^ (id >> 32)) as u32
     };
     let producers = hash_order(producers, hash);
-    let of = |id: ProducerId| open.iter().filter(move |one| one.producer.id == id).cloned();
-    producers.into_iter().flat_map(of).collect()
+    let of_producer =
+        |id: ProducerId| open.iter().filter(move |one| one.producer.id == id).cloned();
+    producers.into_iter().flat_map(of_producer).collect()
 }
 
 async fn hanging(

@@ -36,24 +36,28 @@ pub(super) fn of_fence(id: &str, error: Error) -> String {
     format!("InitProducerId request for transactionalId `{id}` failed due to {why}")
 }
 
-pub(super) fn of_producers(of: &TopicPartition, broker: Option<NodeId>, error: Error) -> String {
+pub(super) fn of_producers(
+    partition: &TopicPartition,
+    broker: Option<NodeId>,
+    error: Error,
+) -> String {
     let why = match (error.code(), broker) {
         // Kafka's tool retries these errors for a minute, so it has no specific message for them.
         (None | Some(E::UnknownTopicOrPartition), _) => return plain(error),
         (Some(E::NotLeaderOrFollower), Some(id)) => format!("on brokerId {id}"),
         (Some(E::TopicAuthorizationFailed), _) => {
-            format!("due to authorization failure on topic `{}`", of.topic)
+            format!("due to authorization failure on topic `{}`", partition.topic)
         }
         _ => "due to unexpected error".into(),
     };
-    format!("Failed to describe active producers for partition {of} {why}")
+    format!("Failed to describe active producers for partition {partition} {why}")
 }
 
 /// Formats the transaction to abort, like `AbortTransactionSpec.toString()` in Java.
-pub(super) fn spec(of: &TopicPartition, transaction: TransactionInPartition) -> String {
+pub(super) fn spec(partition: &TopicPartition, transaction: TransactionInPartition) -> String {
     let TransactionInPartition { producer, epoch, coordinator_epoch } = transaction;
     format!(
-        "AbortTransactionSpec(topicPartition={of}, producerId={producer}, producerEpoch={epoch}, coordinatorEpoch={coordinator_epoch})"
+        "AbortTransactionSpec(topicPartition={partition}, producerId={producer}, producerEpoch={epoch}, coordinatorEpoch={coordinator_epoch})"
     )
 }
 

@@ -181,10 +181,10 @@ fn partition(parsed: &Parsed, topic: &Arg, partition: &Arg) -> Result<TopicParti
 /// Returns the producers of a partition, from its leader or from the replica on this broker.
 async fn producers(
     client: &LazyAdmin,
-    of: &TopicPartition,
+    partition: &TopicPartition,
     broker: Option<NodeId>,
 ) -> Result<Vec<ActiveProducer>, String> {
-    let wanted = [of.clone()];
+    let wanted = [partition.clone()];
     let each = match broker {
         Some(id) if !client.admin.cluster().view().brokers.contains_key(&id) => {
             let timeout = node_assignment_timeout("describeProducers(api=DESCRIBE_PRODUCERS)");
@@ -194,7 +194,7 @@ async fn producers(
         None => client.admin.describe_producers(wanted).await,
     };
     let found = each.and_then(|each| each.into_values().next().unwrap_or_else(|| Ok(Vec::new())));
-    found.map_err(|error| messages::of_producers(of, broker, error))
+    found.map_err(|error| messages::of_producers(partition, broker, error))
 }
 
 async fn describe_producers(
@@ -202,12 +202,13 @@ async fn describe_producers(
     client: &LazyAdmin,
     output: &mut Output,
 ) -> Result<(), String> {
-    let of = partition(parsed, &TOPIC, &PARTITION)?;
+    let topic_partition = partition(parsed, &TOPIC, &PARTITION)?;
     let broker = parsed.number(&REPLICA).map(NodeId);
     let at = broker.map_or("leader".into(), |id| format!("broker {id}"));
-    let what = format!("Failed to describe producers for partition {of} on {at}");
+    let what = format!("Failed to describe producers for partition {topic_partition} on {at}");
     reach(client, "describeProducers(api=METADATA)", &what, output).await?;
-    let producers = producers(client, &of, broker).await.map_err(|why| failed(what, &why))?;
+    let producers =
+        producers(client, &topic_partition, broker).await.map_err(|why| failed(what, &why))?;
     let row = |producer: &ActiveProducer| {
         [
             producer.id.to_string(),
@@ -231,15 +232,15 @@ async fn describe_producers(
 }
 
 async fn abort(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Result<(), String> {
-    let of = partition(parsed, &TOPIC, &PARTITION)?;
+    let topic_partition = partition(parsed, &TOPIC, &PARTITION)?;
     let transaction = match parsed.number(&START_OFFSET).map(Offset) {
-        Some(since) => open_since(client, &of, since, output).await?,
+        Some(since) => open_since(client, &topic_partition, since, output).await?,
         None => named(parsed)?,
     };
-    let spec = messages::spec(&of, transaction);
+    let spec = messages::spec(&topic_partition, transaction);
     let what = format!("Failed to abort transaction {spec}");
     reach(client, "abortTransaction(api=METADATA)", &what, output).await?;
-    let aborted = client.admin.abort_transaction(&of, transaction).await;
+    let aborted = client.admin.abort_transaction(&topic_partition, transaction).await;
     let why = |error| messages::of_abort(&spec, transaction.coordinator_epoch, error);
     aborted.map_err(|error| failed(what, &why(error)))
 }
@@ -247,16 +248,16 @@ async fn abort(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Resu
 /// Returns the transaction that begins at this offset.
 async fn open_since(
     client: &LazyAdmin,
-    of: &TopicPartition,
+    partition: &TopicPartition,
     since: Offset,
     output: &mut Output,
 ) -> Result<TransactionInPartition, String> {
-    let what = format!("Failed to validate producer state for partition {of}");
+    let what = format!("Failed to validate producer state for partition {partition}");
     reach(client, "describeProducers(api=METADATA)", &what, output).await?;
-    let producers = producers(client, of, None).await.map_err(|why| failed(what, &why))?;
+    let producers = producers(client, partition, None).await.map_err(|why| failed(what, &why))?;
     let found = producers.iter().find(|producer| producer.open_since == Some(since));
     found.map(ActiveProducer::transaction).ok_or_else(|| {
-        format!("Could not find any open transactions starting at offset {since} on partition {of}")
+        format!("Could not find any open transactions starting at offset {since} on partition {partition}")
     })
 }
 

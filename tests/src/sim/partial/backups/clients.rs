@@ -195,10 +195,10 @@ impl Client {
         let committed = attempt(admin.committed_offsets(group)).await?;
         let mut consumer = consumer(self.world.cluster(self.id));
         consumer.assign(partitions_of(name, count));
-        for of in partitions_of(name, count) {
-            let known = [committed.get(&of).and_then(Option::as_ref), done.get(&of)];
+        for partition in partitions_of(name, count) {
+            let known = [committed.get(&partition).and_then(Option::as_ref), done.get(&partition)];
             let next = known.into_iter().flatten().map(|it| it.offset).max();
-            consumer.seek(&of, next.unwrap_or_default());
+            consumer.seek(&partition, next.unwrap_or_default());
         }
         Some(consumer)
     }
@@ -213,8 +213,11 @@ impl Client {
     }
 
     fn record_commit(&self, group: &'static str, ends: &Committed) {
-        let commits =
-            ends.iter().map(|(of, it)| Commit { group, of: of.clone(), offset: it.offset });
+        let commits = ends.iter().map(|(partition, it)| Commit {
+            group,
+            partition: partition.clone(),
+            offset: it.offset,
+        });
         self.model.lock().commits.extend(commits.map(|commit| (Instant::now(), commit)));
     }
 
@@ -255,13 +258,13 @@ pub(super) fn consumer(cluster: Cluster) -> Consumer {
 
 pub(super) async fn send(
     producer: &Producer,
-    of: TopicPartition,
+    topic_partition: TopicPartition,
     record_id: RecordId,
 ) -> Option<Ack> {
-    let record =
-        Record::new(of.topic.clone(), record_id.to_value(RECORD_BYTES)).partition(of.partition);
+    let record = Record::new(topic_partition.topic.clone(), record_id.to_value(RECORD_BYTES))
+        .partition(topic_partition.partition);
     let offset = attempt(producer.write(record)).await?.offset?;
-    Some(Ack { of, offset, record_id })
+    Some(Ack { partition: topic_partition, offset, record_id })
 }
 
 /// Polls until there are records.

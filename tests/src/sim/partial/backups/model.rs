@@ -73,25 +73,28 @@ impl Contents {
         &'a self,
         name: &'a str,
     ) -> impl Iterator<Item = (&'a TopicPartition, Offset, RecordId)> {
-        let logs = self.logs.iter().filter(move |(of, _)| of.topic.as_str() == name);
-        logs.flat_map(|(of, log)| {
-            log.records.iter().filter_map(move |(at, entry)| Some((of, *at, entry.record_id?)))
+        let logs = self.logs.iter().filter(move |(partition, _)| partition.topic.as_str() == name);
+        logs.flat_map(|(partition, log)| {
+            log.records
+                .iter()
+                .filter_map(move |(at, entry)| Some((partition, *at, entry.record_id?)))
         })
     }
 
-    fn committed(&self, group: &str, of: &TopicPartition) -> Offset {
-        self.offsets.get(&(group.to_owned(), of.clone())).copied().unwrap_or_default()
+    fn committed(&self, group: &str, partition: &TopicPartition) -> Offset {
+        self.offsets.get(&(group.to_owned(), partition.clone())).copied().unwrap_or_default()
     }
 
     /// Returns the record ids in a topic that a group has committed.
     fn consumed(&self, group: &str, name: &str) -> BTreeSet<RecordId> {
-        let logs = self.logs.iter().filter(|(of, _)| of.topic.as_str() == name);
-        let records = logs.flat_map(|(of, log)| log.records.range(..self.committed(group, of)));
+        let logs = self.logs.iter().filter(|(partition, _)| partition.topic.as_str() == name);
+        let records =
+            logs.flat_map(|(partition, log)| log.records.range(..self.committed(group, partition)));
         records.filter_map(|(_, entry)| entry.record_id).collect()
     }
 
     fn has(&self, ack: &Ack) -> bool {
-        let entry = self.logs.get(&ack.of).and_then(|log| log.records.get(&ack.offset));
+        let entry = self.logs.get(&ack.partition).and_then(|log| log.records.get(&ack.offset));
         entry.is_some_and(|entry| entry.record_id == Some(ack.record_id))
     }
 
@@ -101,14 +104,14 @@ impl Contents {
         let orders =
             BTreeSet::from_iter(self.record_ids(ORDERS).map(|(_, _, record_id)| record_id));
         let mut converted = self.consumed(CONVERTERS, ORDERS);
-        for (of, offset, record_id) in self.record_ids(INVOICES) {
+        for (partition, offset, record_id) in self.record_ids(INVOICES) {
             ensure!(
                 orders.contains(&record_id),
-                "the output {of}@{offset} lacks its input {record_id}"
+                "the output {partition}@{offset} lacks its input {record_id}"
             );
             ensure!(
                 converted.remove(&record_id),
-                "the output {of}@{offset} is or will be repeated"
+                "the output {partition}@{offset} is or will be repeated"
             );
         }
         ensure!(converted.is_empty(), "the second stage skips {converted:?}");
@@ -122,9 +125,12 @@ impl Contents {
             let skipped = self.consumed(group, EVENTS).into_iter().find(|it| !copies.contains(it));
             ensure!(skipped.is_none(), "group {group} skips {skipped:?}, which has no copy");
         }
-        for ((group, of), offset) in &self.offsets {
-            let end = self.logs.get(of).map(|log| log.end);
-            ensure!(Some(*offset) <= end, "group {group} is at {of}@{offset}, beyond {end:?}");
+        for ((group, partition), offset) in &self.offsets {
+            let end = self.logs.get(partition).map(|log| log.end);
+            ensure!(
+                Some(*offset) <= end,
+                "group {group} is at {partition}@{offset}, beyond {end:?}"
+            );
         }
         Ok(())
     }
@@ -152,7 +158,7 @@ impl Entry {
 /// A record that was acknowledged, or whose transaction was.
 #[derive(Clone, Debug)]
 pub(super) struct Ack {
-    pub(super) of: TopicPartition,
+    pub(super) partition: TopicPartition,
     pub(super) offset: Offset,
     pub(super) record_id: RecordId,
 }
@@ -161,7 +167,7 @@ pub(super) struct Ack {
 #[derive(Clone, Debug)]
 pub(super) struct Commit {
     pub(super) group: &'static str,
-    pub(super) of: TopicPartition,
+    pub(super) partition: TopicPartition,
     pub(super) offset: Offset,
 }
 
@@ -199,8 +205,8 @@ impl Model {
         contents.check_copies()?;
         ensure!(contents.record_ids(SCRATCH).next().is_none(), "it has a topic without a backup");
         let has_expired = |ack: &Ack| {
-            let log = contents.logs.get(&ack.of);
-            ack.of.topic.as_str() == SHORT_RETENTION
+            let log = contents.logs.get(&ack.partition);
+            ack.partition.topic.as_str() == SHORT_RETENTION
                 && log.is_some_and(|log| ack.offset < log.start)
         };
         for (_, ack) in self.acks.iter().take_while(|(at, _)| *at < began) {
@@ -209,7 +215,7 @@ impl Model {
         // The offsets of a group only grow, so the last ones suffice.
         let earlier = self.commits.partition_point(|(at, _)| *at < began);
         for (_, commit) in self.commits[..earlier].iter().rev().take(20) {
-            let found = contents.committed(commit.group, &commit.of);
+            let found = contents.committed(commit.group, &commit.partition);
             ensure!(found >= commit.offset, "it has offset {found} in place of {commit:?}");
         }
         let is_earlier = |(at, _): &(Option<Instant>, Entry)| at.is_some_and(|at| at < began);

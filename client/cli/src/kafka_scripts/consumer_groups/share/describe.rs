@@ -67,10 +67,10 @@ pub(super) async fn print(invocation: &Invocation<'_>, output: &mut Output) -> R
 }
 
 async fn offsets(invocation: &Invocation<'_>, group: &str) -> Result<Vec<Vec<String>>, Stop> {
-    let rows =
-        invocation.client.admin.share_offsets(group).await?.into_iter().map(|(of, offset)| {
-            let topic = of.topic.to_string();
-            let partition = of.partition.to_string();
+    let rows = invocation.client.admin.share_offsets(group).await?.into_iter().map(
+        |(topic_partition, offset)| {
+            let topic = topic_partition.topic.to_string();
+            let partition = topic_partition.partition.to_string();
             vec![
                 group.into(),
                 topic,
@@ -79,7 +79,8 @@ async fn offsets(invocation: &Invocation<'_>, group: &str) -> Result<Vec<Vec<Str
                 or_missing(offset.start),
                 or_missing(offset.lag),
             ]
-        });
+        },
+    );
     Ok(rows.collect())
 }
 
@@ -90,7 +91,8 @@ fn member(group: &str, member: &GroupMember) -> Vec<String> {
         format!(
             "{}:{}",
             all[0].topic,
-            Vec::from_iter(all.iter().map(|of| of.partition.to_string())).join(",")
+            Vec::from_iter(all.iter().map(|topic_partition| topic_partition.partition.to_string()))
+                .join(",")
         )
     });
     vec![

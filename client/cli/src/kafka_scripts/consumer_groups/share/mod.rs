@@ -92,15 +92,16 @@ async fn reset(
 
 async fn alter(invocation: &Invocation<'_>, group: &str, plan: &Plan) -> Result<(), JavaException> {
     let failed: Vec<_> = match invocation.client.admin.alter_share_offsets(group, plan).await {
-        Ok(each) => {
-            each.into_iter().filter_map(|(of, altered)| Some((of, altered.err()?))).collect()
-        }
-        Err(error) => plan.keys().map(|of| (of.clone(), error.clone())).collect(),
+        Ok(each) => each
+            .into_iter()
+            .filter_map(|(partition, altered)| Some((partition, altered.err()?)))
+            .collect(),
+        Err(error) => plan.keys().map(|partition| (partition.clone(), error.clone())).collect(),
     };
-    let failed = hash_order(failed, |(of, _)| partition_hash(of));
+    let failed = hash_order(failed, |(partition, _)| partition_hash(partition));
     let Some((_, error)) = failed.first() else { return Ok(()) };
     let exception = JavaException::from(error.clone());
-    let names = Vec::from_iter(failed.iter().map(|(of, _)| of.to_string()));
+    let names = Vec::from_iter(failed.iter().map(|(partition, _)| partition.to_string()));
     let message = format!(
         "{} Failed altering group offsets for the following partitions: [{}]",
         exception.message(),

@@ -96,26 +96,27 @@ async fn offsets(
     let starts = invocation.offsets_at(&partitions, OffsetAt::Start).await?;
     let ends = invocation.offsets_at(&partitions, OffsetAt::End).await?;
     let committed = invocation.committed(&group.group).await?;
-    let rows = hash_order(Vec::from_iter(ends), |(of, _)| partition_hash(of)).into_iter().map(
-        |(of, end)| {
-            let at = committed.get(&of).and_then(Option::as_ref);
-            let from = at
-                .map(|at| at.offset)
-                .or(starts.get(&of).copied().flatten())
-                .map_or(0, Offset::get);
-            vec![
-                group.group.clone(),
-                of.topic.to_string(),
-                of.partition.to_string(),
-                or_missing(at.map(|at| at.offset)),
-                or_missing(
-                    at.map(|at| at.leader_epoch).filter(|epoch| *epoch != LeaderEpoch::NONE),
-                ),
-                or_missing(end),
-                or_missing(end.map(|end| end.get() - from)),
-            ]
-        },
-    );
+    let rows =
+        hash_order(Vec::from_iter(ends), |(topic_partition, _)| partition_hash(topic_partition))
+            .into_iter()
+            .map(|(topic_partition, end)| {
+                let at = committed.get(&topic_partition).and_then(Option::as_ref);
+                let from = at
+                    .map(|at| at.offset)
+                    .or(starts.get(&topic_partition).copied().flatten())
+                    .map_or(0, Offset::get);
+                vec![
+                    group.group.clone(),
+                    topic_partition.topic.to_string(),
+                    topic_partition.partition.to_string(),
+                    or_missing(at.map(|at| at.offset)),
+                    or_missing(
+                        at.map(|at| at.leader_epoch).filter(|epoch| *epoch != LeaderEpoch::NONE),
+                    ),
+                    or_missing(end),
+                    or_missing(end.map(|end| end.get() - from)),
+                ]
+            });
     Ok(rows.collect())
 }
 

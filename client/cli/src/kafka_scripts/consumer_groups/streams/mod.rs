@@ -69,8 +69,13 @@ async fn reset(invocation: &Invocation<'_>, output: &mut Output) -> Result<(), S
         print(["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"]);
     }
     for (group, plan) in &plans {
-        for (of, offset) in plan::rows(plan) {
-            print([group, &of.topic, &of.partition.to_string(), &offset.to_string()]);
+        for (topic_partition, offset) in plan::rows(plan) {
+            print([
+                group,
+                &topic_partition.topic,
+                &topic_partition.partition.to_string(),
+                &offset.to_string(),
+            ]);
         }
     }
     output.line("");
@@ -102,8 +107,9 @@ async fn reset_group(
     let plan = invocation.plan(group, &partitions, output).await?;
     if invocation.parsed.has(EXECUTE) {
         if !plan.is_empty() {
-            let offsets =
-                plan.iter().map(|(of, offset)| (of.clone(), CommittedOffset::at(*offset)));
+            let offsets = plan
+                .iter()
+                .map(|(partition, offset)| (partition.clone(), CommittedOffset::at(*offset)));
             invocation.client.admin.commit_offsets(group, &offsets.collect()).await?;
         }
         if let Some(found) = &found {
@@ -131,7 +137,7 @@ async fn partitions_to_reset(
     let partitions = invocation.named_partitions().await?;
     invocation.check(&partitions).await?;
     let committed = invocation.committed(group).await?;
-    if partitions.iter().all(|of| committed.contains_key(of)) {
+    if partitions.iter().all(|partition| committed.contains_key(partition)) {
         return Ok(partitions);
     }
     print_error(output, &format!("One or more topics are not part of the group '{group}'."));
@@ -155,7 +161,7 @@ impl Invocation<'_> {
             .committed(group)
             .await?
             .into_keys()
-            .filter(|of| sources.contains(of.topic.as_str()))
+            .filter(|partition| sources.contains(partition.topic.as_str()))
             .collect())
     }
 }
