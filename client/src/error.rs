@@ -226,7 +226,7 @@ impl Error {
 
     /// Returns the second part: why it failed, with Kafka's error name and code if a broker sent
     /// one.
-    pub fn why(&self) -> Option<String> {
+    pub fn reason(&self) -> Option<String> {
         match self {
             Self::Unreachable { cause, .. }
             | Self::Disconnected { cause, .. }
@@ -289,8 +289,8 @@ impl fmt::Display for Error {
     /// Writes what failed and why, on one line, without [`Error::advice`].
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.what())?;
-        match self.why() {
-            Some(why) => write!(f, ": {why}"),
+        match self.reason() {
+            Some(reason) => write!(f, ": {reason}"),
             None => Ok(()),
         }
     }

@@ -126,7 +126,7 @@ fn check_outcome(outcome: &Outcome) -> Result<(), Failure> {
             .because(integrity.to_string()));
     }
     if !stats.errors.is_empty() {
-        let errors = stats.errors.iter().map(|(why, count)| format!("{count} x {why}"));
+        let errors = stats.errors.iter().map(|(reason, count)| format!("{count} x {reason}"));
         return Err(Failure::failed(format!("there were {} errors", stats.error_count()))
             .because(errors.collect::<Vec<_>>().join("; ")));
     }

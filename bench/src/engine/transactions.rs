@@ -132,17 +132,17 @@ impl Transactions {
             // The run ended before the first record was accepted.
             Ended::Committed if open.records == 0 => {}
             Ended::Committed => stats.transaction.record(took),
-            Ended::Aborted(why) => {
+            Ended::Aborted(reason) => {
                 stats.aborts += 1;
                 stats.aborted.merge(acknowledged);
-                if let Some(error) = why {
-                    let why = format!("aborted with their transaction: {}", name(error));
-                    stats.failed(&why, acknowledged.records.max(1));
+                if let Some(error) = reason {
+                    let reason = format!("aborted with their transaction: {}", name(error));
+                    stats.failed(&reason, acknowledged.records.max(1));
                 }
             }
             Ended::Unknown(error) => {
-                let why = format!("transaction outcome unknown: {}", name(error));
-                stats.failed(&why, open.records);
+                let reason = format!("transaction outcome unknown: {}", name(error));
+                stats.failed(&reason, open.records);
             }
         });
         self.committed += if matches!(ended, Ended::Committed) { open.records } else { 0 };
@@ -152,7 +152,7 @@ impl Transactions {
 
 /// Commits or aborts the producer's transaction.
 async fn end(producer: Arc<Producer>, commits: bool) -> Ended {
-    let why = if commits {
+    let reason = if commits {
         match producer.commit_transaction().await {
             Ok(()) => return Ended::Committed,
             Err(error) if error.is_retriable() => return Ended::Unknown(error),
@@ -164,7 +164,7 @@ async fn end(producer: Arc<Producer>, commits: bool) -> Ended {
         None
     };
     match producer.abort_transaction().await {
-        Ok(()) => Ended::Aborted(why),
-        Err(error) => Ended::Unknown(why.unwrap_or(error)),
+        Ok(()) => Ended::Aborted(reason),
+        Err(error) => Ended::Unknown(reason.unwrap_or(error)),
     }
 }

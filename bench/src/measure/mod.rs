@@ -114,11 +114,11 @@ impl Stats {
     }
 
     /// Adds failed records.
-    pub fn failed(&mut self, why: &str, count: u64) {
-        match self.errors.get_mut(why) {
+    pub fn failed(&mut self, reason: &str, count: u64) {
+        match self.errors.get_mut(reason) {
             Some(known) => *known += count,
             None => {
-                self.errors.insert(why.to_owned(), count);
+                self.errors.insert(reason.to_owned(), count);
             }
         }
     }
@@ -140,8 +140,8 @@ impl Stats {
         if let Some(period) = other.reading {
             self.received(period);
         }
-        for (why, count) in other.errors.iter() {
-            self.failed(why, *count);
+        for (reason, count) in other.errors.iter() {
+            self.failed(reason, *count);
         }
         self.response.merge(&other.response);
         self.service.merge(&other.service);

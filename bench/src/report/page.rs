@@ -168,8 +168,8 @@ fn notes(result: &StoredResult) -> Vec<String> {
         let counts: Vec<String> = known.map(|(name, count)| format!("{count} {name}")).collect();
         notes.push(format!("Verification: {}.", counts.join(", ")));
     }
-    for (why, count) in result.at("/errors").and_then(Value::as_object).into_iter().flatten() {
-        notes.push(format!("{count} records failed: {why}."));
+    for (reason, count) in result.at("/errors").and_then(Value::as_object).into_iter().flatten() {
+        notes.push(format!("{count} records failed: {reason}."));
     }
     notes
 }

@@ -55,8 +55,8 @@ fn of_interval(interval: &Interval) -> Vec<String> {
         }
         lines.push(line + ".");
     }
-    for (why, count) in &stats.errors {
-        lines.push(format!("{count} records failed: {why}"));
+    for (reason, count) in &stats.errors {
+        lines.push(format!("{count} records failed: {reason}"));
     }
     lines
 }

@@ -36,11 +36,11 @@ pub enum AlterError {
     #[error("Unknown configuration key {key}. {suggestion}")]
     Unknown { key: String, suggestion: String },
     /// The value is not valid for this key.
-    #[error("Invalid value {value:?} for configuration {key}: {why}")]
-    Invalid { key: String, value: String, why: String },
+    #[error("Invalid value {value:?} for configuration {key}: {reason}")]
+    Invalid { key: String, value: String, reason: String },
     /// The key exists, but this release does not support it.
-    #[error("Configuration {key} cannot be set to {value:?}: {why}")]
-    Refused { key: String, value: String, why: &'static str },
+    #[error("Configuration {key} cannot be set to {value:?}: {reason}")]
+    Refused { key: String, value: String, reason: &'static str },
     /// The key is read-only, or cannot be set for all brokers at once.
     #[error("Configuration {key} cannot be altered {place}")]
     NotAlterable { key: String, place: String },
@@ -92,14 +92,14 @@ fn suggestion(target: Target, key: &str) -> String {
 pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
     let row = row(target, key)?;
     check_update_mode(target, row)?;
-    row.accepts(value).map_err(|why| AlterError::Invalid {
+    row.accepts(value).map_err(|reason| AlterError::Invalid {
         key: key.into(),
         value: if row.is_sensitive() { "[hidden]".into() } else { value.into() },
-        why,
+        reason,
     })?;
     match row.class {
-        Class::Refused(why) if !row.is_default(value) => {
-            Err(AlterError::Refused { key: key.into(), value: value.into(), why })
+        Class::Refused(reason) if !row.is_default(value) => {
+            Err(AlterError::Refused { key: key.into(), value: value.into(), reason })
         }
         _ => Ok(()),
     }
@@ -177,9 +177,9 @@ fn check_system_topic(
             "the brokers always sync this topic, because a power failure must not undo its records",
         ),
     ];
-    for (key, is_ignored, why) in conflicts {
+    for (key, is_ignored, reason) in conflicts {
         if is_ignored && let Some(value) = overrides.value(key) {
-            return Err(AlterError::Refused { key: key.into(), value: value.into(), why });
+            return Err(AlterError::Refused { key: key.into(), value: value.into(), reason });
         }
     }
     Ok(())
@@ -191,7 +191,7 @@ pub fn check_group_together(
     all: &BrokerConfig,
 ) -> Result<(), AlterError> {
     GroupSettings::contradiction(all, overrides)
-        .map_or(Ok(()), |why| Err(AlterError::Conflict(why)))
+        .map_or(Ok(()), |reason| Err(AlterError::Conflict(reason)))
 }
 
 /// Applies an operation to a key. Returns the new override, or `None` if there is none.
@@ -213,8 +213,8 @@ pub fn apply(
             && operation == ConfigOperation::Set
             && let Some(limit) = limit.filter(|limit| *limit != i64::MAX)
         {
-            let why = "Kafka has removed it; set message.timestamp.before.max.ms and message.timestamp.after.max.ms";
-            return Err(AlterError::Refused { key: key.into(), value: limit.to_string(), why });
+            let reason = "Kafka has removed it; set message.timestamp.before.max.ms and message.timestamp.after.max.ms";
+            return Err(AlterError::Refused { key: key.into(), value: limit.to_string(), reason });
         }
         return Ok(None);
     }

@@ -227,11 +227,11 @@ impl BrokerConfig {
         self.check_authorizer(reader);
         self.check_loopback(reader);
         self.check_cordon(reader);
-        if let Some(Err(why)) =
+        if let Some(Err(reason)) =
             self.node.initial_scram_users.as_ref().map(|line| Jaas::parse(line.reveal()))
         {
             let example = "Example: ScramLoginModule required user_ada=\"a password\";";
-            reader.report(Problem::error("initial.scram.users", why.to_string(), example));
+            reader.report(Problem::error("initial.scram.users", reason.to_string(), example));
         }
         self.zookeeper.check(&self.cluster, reader);
         self.remote.check(reader);

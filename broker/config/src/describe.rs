@@ -235,7 +235,7 @@ fn described(
         is_read_only: row.update == Update::ReadOnly,
         is_sensitive: row.is_sensitive(),
         documentation: row.doc.trim(),
-        no_effect: if let crate::Class::NoEffect(why) = row.class { Some(why) } else { None },
+        no_effect: if let crate::Class::NoEffect(reason) = row.class { Some(reason) } else { None },
     }
 }
 

@@ -102,7 +102,7 @@ pub fn document() -> String {
         let _ = writeln!(
             text,
             "| `{}` | {treatment} | {} | {} |",
-            removed.key, removed.why, removed.remedy
+            removed.key, removed.reason, removed.remedy
         );
     }
     text
@@ -138,12 +138,12 @@ fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedRow)
 /// Appends the keys of a chapter that have no effect or are refused, as tables.
 fn rest(text: &mut String, rows: &[Row]) {
     let no_effect = rows.iter().filter_map(|row| match row.class {
-        Class::NoEffect(why) => Some((row, why)),
+        Class::NoEffect(reason) => Some((row, reason)),
         _ => None,
     });
     table(text, "Accepted, no effect", no_effect.collect());
     let refused = rows.iter().filter_map(|row| match row.class {
-        Class::Refused(why) => Some((row, why)),
+        Class::Refused(reason) => Some((row, reason)),
         _ => None,
     });
     table(text, "Refused", refused.collect());
@@ -154,9 +154,9 @@ fn table(text: &mut String, title: &str, rows: Vec<(&Row, &str)>) {
         return;
     }
     let _ = write!(text, "\n**{title}**\n\n| key | meaning in Kafka | why |\n|---|---|---|\n");
-    for (row, why) in rows {
+    for (row, reason) in rows {
         let doc = row.doc.trim().replace('\n', " ").replace('|', "\\|");
-        let _ = writeln!(text, "| `{}` | {doc} | {why} |", row.key);
+        let _ = writeln!(text, "| `{}` | {doc} | {reason} |", row.key);
     }
 }
 

@@ -207,7 +207,7 @@ impl GroupSettings {
     pub fn dead_letters(&self, broker: &BrokerConfig) -> Result<Option<TopicName>, String> {
         let name = &self.dead_letter_topic;
         let prefix = &broker.queues.dead_letter_topic_name_prefix;
-        let why = match TopicName::new(name) {
+        let reason = match TopicName::new(name) {
             _ if name.is_empty() => return Ok(None),
             Err(error) => error.to_string(),
             Ok(_) if name.starts_with("__") => "it must not begin with __".into(),
@@ -216,7 +216,7 @@ impl GroupSettings {
             }
             Ok(name) => return Ok(Some(name)),
         };
-        Err(format!("errors.deadletterqueue.topic.name={name} is not allowed: {why}"))
+        Err(format!("errors.deadletterqueue.topic.name={name} is not allowed: {reason}"))
     }
 
     /// Returns a reason why a group must not have these overrides. Each must already be valid on

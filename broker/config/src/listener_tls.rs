@@ -31,9 +31,9 @@ pub(crate) fn check(
         let name = Some(ListenerName::new(name)).filter(|name| !exists(name))?;
         // Whichever listener was meant, it already has this value.
         let is_harmless = statics.get(general).is_some_and(|all| all.text == setting.text);
-        let why = format!("there is no listener {name}");
+        let reason = format!("there is no listener {name}");
         let problem =
-            Problem::error(key.as_str(), why, "Use the name of a listener, in lower case");
+            Problem::error(key.as_str(), reason, "Use the name of a listener, in lower case");
         Some(problem.with_severity(if is_harmless { Severity::Warning } else { Severity::Error }))
     });
     for problem in unknown_listeners.collect::<Vec<_>>() {
@@ -57,9 +57,9 @@ fn check_general_keys(reader: &mut Reader<'_>, listener: &Listener, client_auth:
     let Listener { name, protocol, tls: Some(tls), .. } = listener else { return };
     let key = name.key("ssl.client.auth");
     if protocol.uses_sasl() && client_auth != ClientAuth::None && !reader.is_set(&key) {
-        let why = format!("it does not apply to the SASL_SSL listener {name}, as in Kafka");
+        let reason = format!("it does not apply to the SASL_SSL listener {name}, as in Kafka");
         let remedy = format!("Set {key} to required or none");
-        let problem = Problem::error("ssl.client.auth", why, remedy);
+        let problem = Problem::error("ssl.client.auth", reason, remedy);
         reader.report(problem.with_severity(Severity::Warning));
     }
     // Kafka refuses this too. The text would replace the listener's own truststore.

@@ -246,7 +246,7 @@ impl Value for ProtocolMap {
             let (name, protocol) =
                 member.split_once(':').ok_or_else(|| format!("{member:?} is not NAME:PROTOCOL"))?;
             let protocol = SecurityProtocol::parse(&protocol.trim().to_ascii_uppercase())
-                .map_err(|why| format!("the protocol of {name:?} is unknown: {why}"))?;
+                .map_err(|reason| format!("the protocol of {name:?} is unknown: {reason}"))?;
             if map.insert(ListenerName::new(name), protocol).is_some() {
                 return Err(format!("duplicate listener {name:?}"));
             }

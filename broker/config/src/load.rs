@@ -140,9 +140,9 @@ pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     if is_applied(key, &StaticValue::new(value, Origin::Override), false, &mut problems)
         && let KeyKind::Broker(row) = classify(key)
-        && let Err(why) = row.accepts(value)
+        && let Err(reason) = row.accepts(value)
     {
-        problems.push(Problem::error(key, why, "Correct or remove it"));
+        problems.push(Problem::error(key, reason, "Correct or remove it"));
     }
     if key == "authorizer.class.name" {
         problems.extend(BrokerConfig::authorizer_problem(value));
@@ -247,8 +247,8 @@ fn is_applied(
         KeyKind::Broker(row) => return check_support(row, setting, problems),
         KeyKind::Listener(row) if is_for_listeners(row) => {
             // A value for one mechanism is only read for that mechanism, so check it here.
-            if let Err(why) = row.accepts(&setting.text) {
-                problems.push(Problem::error(location, why, "Correct or remove it"));
+            if let Err(reason) = row.accepts(&setting.text) {
+                problems.push(Problem::error(location, reason, "Correct or remove it"));
                 return false;
             }
             return check_support(row, setting, problems);
@@ -264,7 +264,7 @@ fn is_applied(
             .with_severity(Severity::Info),
         ),
         KeyKind::Removed(removed) => {
-            let problem = Problem::error(location, removed.why, removed.remedy);
+            let problem = Problem::error(location, removed.reason, removed.remedy);
             problems.push(problem.with_severity(removed.severity));
         }
         KeyKind::Topic(broker_key) => problems.push(topic_key_problem(broker_key, location)),
@@ -291,16 +291,16 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
     let is_default = row.is_default(&setting.text);
     match row.class {
         Class::Supported => true,
-        Class::NoEffect(why) => {
-            if let Err(why) = row.accepts(&setting.text) {
-                problems.push(Problem::error(location, why, "Correct or remove it"));
+        Class::NoEffect(reason) => {
+            if let Err(reason) = row.accepts(&setting.text) {
+                problems.push(Problem::error(location, reason, "Correct or remove it"));
                 return false;
             }
             if let Some(problem) = reporters::problem(row.key, &setting.text, &location) {
                 problems.push(problem);
             } else if !is_default {
                 let problem =
-                    Problem::error(location, format!("no effect: {why}"), "No action is needed");
+                    Problem::error(location, format!("no effect: {reason}"), "No action is needed");
                 problems.push(problem.with_severity(Severity::Info));
             }
             true
@@ -310,8 +310,8 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
         {
             false
         }
-        Class::Refused(why) => {
-            problems.push(Problem::error(location, why, "Remove it if you do not need it"));
+        Class::Refused(reason) => {
+            problems.push(Problem::error(location, reason, "Remove it if you do not need it"));
             false
         }
     }
@@ -319,9 +319,11 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
 
 fn listener_key_problem(row: &Row, location: String) -> Problem {
     match row.class {
-        Class::Refused(why) => Problem::error(location, why, "Remove it if you do not need it"),
-        Class::NoEffect(why) => {
-            Problem::error(location, format!("no effect: {why}"), "No action is needed")
+        Class::Refused(reason) => {
+            Problem::error(location, reason, "Remove it if you do not need it")
+        }
+        Class::NoEffect(reason) => {
+            Problem::error(location, format!("no effect: {reason}"), "No action is needed")
                 .with_severity(Severity::Info)
         }
         Class::Supported => Problem::error(

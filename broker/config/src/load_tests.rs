@@ -202,7 +202,7 @@ fn an_authorizer_requires_that_the_controller_listener_authenticates_other_machi
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n{certificates}"
         );
         let problems = load(&file(&text)).report.problems;
-        !problems.iter().any(|problem| problem.why.contains("does not authenticate its peers"))
+        !problems.iter().any(|problem| problem.reason.contains("does not authenticate its peers"))
     };
     assert!(!starts("", "PLAINTEXT", "") && !starts("10.0.0.7", "PLAINTEXT", ""));
     assert!(!starts("", "SSL", "") && !starts("", "SSL", "ssl.client.auth=requested"));

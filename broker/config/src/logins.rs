@@ -94,10 +94,10 @@ impl Kerberos {
     }
 
     fn read_rules(&mut self, rules: &[String]) -> Result<(), Problem> {
-        self.rules = LocalNames::parse(rules).map_err(|why| {
+        self.rules = LocalNames::parse(rules).map_err(|reason| {
             Problem::error(
                 "sasl.kerberos.principal.to.local.rules",
-                why,
+                reason,
                 "Correct the rule, or use DEFAULT",
             )
         })?;
@@ -167,10 +167,10 @@ fn read(
     let rejects_stored_users = for_controllers || !accepts_stored_users;
     let mut logins = Logins { rejects_stored_users, ..Logins::default() };
     for mechanism in &sasl.sasl_enabled_mechanisms {
-        let known = by_name(mechanism).map_err(|why| {
+        let known = by_name(mechanism).map_err(|reason| {
             Problem::error(
                 format!("sasl.enabled.mechanisms={mechanism} for {name}"),
-                format!("{why}; supported: {}", Mechanism::names()),
+                format!("{reason}; supported: {}", Mechanism::names()),
                 "Set sasl.enabled.mechanisms to supported mechanisms",
             )
         })?;
@@ -196,10 +196,10 @@ fn read(
         let line =
             reader.raw_value(&key).or(sasl.sasl_jaas_config.as_ref().map(|line| line.reveal()));
         let Some(line) = line else { continue };
-        let jaas = Jaas::parse(line).map_err(|why| {
+        let jaas = Jaas::parse(line).map_err(|reason| {
             Problem::error(
                 format!("listener.name.{}.{key}", name.as_str().to_ascii_lowercase()),
-                why.to_string(),
+                reason.to_string(),
                 "Example: org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"a password\";",
             )
         })?;
@@ -219,8 +219,8 @@ fn check_plain(reader: &Reader<'_>, name: &ListenerName, jaas: &Jaas) -> Result<
     if !jaas.options.keys().any(|option| option.starts_with("user_")) {
         Ok(())
     } else if !reader.is_set(&key) {
-        let why = "Kafka ignores its users unless the key names a listener and a mechanism";
-        Err(Problem::error("sasl.jaas.config", why, format!("Set {key} instead")))
+        let reason = "Kafka ignores its users unless the key names a listener and a mechanism";
+        Err(Problem::error("sasl.jaas.config", reason, format!("Set {key} instead")))
     } else if jaas.module.contains('.') && !jaas.module.ends_with(".PlainLoginModule") {
         let remedy = "Use org.apache.kafka.common.security.plain.PlainLoginModule";
         Err(Problem::error(key, "its login module is not the one for PLAIN", remedy))
@@ -242,8 +242,8 @@ fn by_name(name: &str) -> Result<Mechanism, &'static str> {
 /// Rejects settings with which a listener would accept forged tokens, or tokens issued for other
 /// services.
 fn check_oauth(oauth: &Oauth, name: &ListenerName) -> Result<(), Problem> {
-    let missing = |key: &str, why: &str, remedy: &str| {
-        Err(Problem::error(format!("{key}, for OAUTHBEARER on {name}"), why, remedy))
+    let missing = |key: &str, reason: &str, remedy: &str| {
+        Err(Problem::error(format!("{key}, for OAUTHBEARER on {name}"), reason, remedy))
     };
     let Some(url) = &oauth.sasl_oauthbearer_jwks_endpoint_url else {
         return missing(
@@ -252,8 +252,8 @@ fn check_oauth(oauth: &Oauth, name: &ListenerName) -> Result<(), Problem> {
             "Set it to the URL of the provider's keys: https://… or file://…",
         );
     };
-    if let Err(why) = url.parse::<Url>() {
-        return missing("sasl.oauthbearer.jwks.endpoint.url", &why, "Use https://… or file://…");
+    if let Err(reason) = url.parse::<Url>() {
+        return missing("sasl.oauthbearer.jwks.endpoint.url", &reason, "Use https://… or file://…");
     }
     if oauth.sasl_oauthbearer_expected_audience.is_empty()
         && !oauth.sasl_oauthbearer_allow_unverified_audience
@@ -279,10 +279,10 @@ fn check_oauth(oauth: &Oauth, name: &ListenerName) -> Result<(), Problem> {
 /// Returns how this broker gets its own tokens.
 fn tokens(oauth: &Oauth) -> Result<Option<Tokens>, Problem> {
     let Some(url) = &oauth.sasl_oauthbearer_token_endpoint_url else { return Ok(None) };
-    let from = url.parse().map_err(|why: String| {
+    let from = url.parse().map_err(|reason: String| {
         Problem::error(
             "sasl.oauthbearer.token.endpoint.url",
-            why,
+            reason,
             "Use https://… or file://…, or remove it if brokers authenticate in another way",
         )
     })?;

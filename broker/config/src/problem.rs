@@ -24,7 +24,7 @@ pub struct Problem {
     /// The problem, with the key, its value and its source.
     pub what: String,
     /// The reason.
-    pub why: String,
+    pub reason: String,
     /// The remedy, as an instruction.
     pub remedy: String,
 }
@@ -33,13 +33,13 @@ impl Problem {
     /// Creates a problem that keeps the broker from starting.
     pub fn error(
         what: impl Into<String>,
-        why: impl Into<String>,
+        reason: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Self {
         Self {
             severity: Severity::Error,
             what: what.into(),
-            why: why.into(),
+            reason: reason.into(),
             remedy: remedy.into(),
         }
     }
@@ -52,7 +52,7 @@ impl Problem {
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}. {}", self.what, self.why, self.remedy)
+        write!(f, "{}: {}. {}", self.what, self.reason, self.remedy)
     }
 }
 

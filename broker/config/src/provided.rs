@@ -19,9 +19,9 @@ pub(crate) fn resolve(
     problems: &mut Vec<Problem>,
 ) {
     let written = settings.iter().map(|(key, setting)| (key.as_str(), setting.text.as_str()));
-    let providers = Providers::new(written).map_err(|ProviderError { subject, why, remedy }| {
+    let providers = Providers::new(written).map_err(|ProviderError { subject, reason, remedy }| {
         let origin = settings.get(&subject).map(|setting| format!(" ({})", setting.origin));
-        problems.push(Problem::error(subject + &origin.unwrap_or_default(), why, remedy));
+        problems.push(Problem::error(subject + &origin.unwrap_or_default(), reason, remedy));
     });
     let variable = |name: &str| {
         environment.iter().find(|(found, _)| found == name).map(|(_, value)| value.clone())
@@ -34,9 +34,9 @@ pub(crate) fn resolve(
         match providers.resolve(&setting.text, variable) {
             Ok(Some(text)) => setting.template = Some(std::mem::replace(&mut setting.text, text)),
             Ok(None) => {}
-            Err(ProviderError { subject, why, remedy }) => {
+            Err(ProviderError { subject, reason, remedy }) => {
                 let what = format!("{subject} in {key} ({})", setting.origin);
-                problems.push(Problem::error(what, why, remedy));
+                problems.push(Problem::error(what, reason, remedy));
                 return false;
             }
         }
@@ -69,7 +69,7 @@ pub(crate) fn conceal(layers: &Layers, problem: &mut Problem) {
         // A number or a short word also occurs by chance, as in "at least 1", so it is only
         // replaced after its key.
         let is_distinctive = value.len() > 4 && value.parse::<f64>().is_err();
-        for text in [&mut problem.what, &mut problem.why, &mut problem.remedy] {
+        for text in [&mut problem.what, &mut problem.reason, &mut problem.remedy] {
             if is_distinctive {
                 *text = text.replace(value, template);
             } else if !value.is_empty() {

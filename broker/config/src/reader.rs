@@ -74,20 +74,20 @@ impl<'a> Reader<'a> {
         let row = broker_rows().get(key).expect("a typed field has a row");
         match self.raw_value(key) {
             None => default_of::<T>(row),
-            Some(text) => read::<T>(row, text).unwrap_or_else(|why| {
+            Some(text) => read::<T>(row, text).unwrap_or_else(|reason| {
                 let layers = self.layers;
                 let template = layers.get(key).and_then(|(_, source)| layers.template(key, source));
                 // A parser may quote a part of the value, whereas the row only describes the valid
                 // values.
-                let why = match template {
+                let reason = match template {
                     Some(_) => row.accepts(text).err().unwrap_or_else(|| MALFORMED.into()),
-                    None => why,
+                    None => reason,
                 };
                 self.report(invalid_value(
                     row,
                     template.unwrap_or(text),
                     &location(layers, key),
-                    &why,
+                    &reason,
                 ));
                 default_of::<T>(row)
             }),
@@ -117,13 +117,13 @@ impl<'a> Reader<'a> {
 }
 
 /// Returns the error for an invalid value.
-fn invalid_value(row: &Row, text: &str, location: &str, why: &str) -> Problem {
+fn invalid_value(row: &Row, text: &str, location: &str, reason: &str) -> Problem {
     let shown = if row.is_sensitive() { "[hidden]" } else { text };
     let remedy = match row.default {
         Some(default) => format!("Correct it, or remove it to use the default, {default:?}"),
         None => "Correct or remove it".into(),
     };
-    Problem::error(format!("{}={shown} ({location})", row.key), why, remedy)
+    Problem::error(format!("{}={shown} ({location})", row.key), reason, remedy)
 }
 
 /// Returns a description of the place where the effective value of `key` was set.

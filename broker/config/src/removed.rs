@@ -14,17 +14,17 @@ pub struct RemovedKey {
     /// The severity: an error keeps the broker from starting.
     pub severity: Severity,
     /// The reason for the removal, or its consequence.
-    pub why: &'static str,
+    pub reason: &'static str,
     /// The replacement, as an instruction.
     pub remedy: &'static str,
 }
 
-const fn accepted(key: &'static str, why: &'static str) -> RemovedKey {
-    RemovedKey { key, severity: Severity::Warning, why, remedy: "Remove the line" }
+const fn accepted(key: &'static str, reason: &'static str) -> RemovedKey {
+    RemovedKey { key, severity: Severity::Warning, reason, remedy: "Remove the line" }
 }
 
-const fn refused(key: &'static str, why: &'static str, remedy: &'static str) -> RemovedKey {
-    RemovedKey { key, severity: Severity::Error, why, remedy }
+const fn refused(key: &'static str, reason: &'static str, remedy: &'static str) -> RemovedKey {
+    RemovedKey { key, severity: Severity::Error, reason, remedy }
 }
 
 const NO_ZOOKEEPER: &str = "ZooKeeper is not used, as in Kafka since 4.0";

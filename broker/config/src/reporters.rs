@@ -12,7 +12,7 @@ pub(crate) fn problem(key: &str, classes: &str, place: &str) -> Option<Problem> 
     if !names_reporters || !members(classes).any(is_foreign) {
         return None;
     }
-    let (why, remedy) = if classes.contains("CruiseControl") {
+    let (reason, remedy) = if classes.contains("CruiseControl") {
         (
             "Sapwood cannot load this Java class, so Cruise Control gets no metrics",
             "Remove it, and use `sapwood cluster balance` instead of Cruise Control",
@@ -23,5 +23,5 @@ pub(crate) fn problem(key: &str, classes: &str, place: &str) -> Option<Problem> 
             "Collect the metrics from /metrics on http.listener, or set metrics.graphite",
         )
     };
-    Some(Problem::error(place, why, remedy).with_severity(Severity::Warning))
+    Some(Problem::error(place, reason, remedy).with_severity(Severity::Warning))
 }

@@ -20,13 +20,13 @@ impl Remote {
         if self.system_enable && self.store_url.is_none() {
             reader.report(missing_store());
         }
-        if let Some(Err(why)) = self.store_url.as_deref().map(check_url) {
+        if let Some(Err(reason)) = self.store_url.as_deref().map(check_url) {
             let remedy = "Write s3://bucket/prefix, gs://bucket/prefix, az://container/prefix or file:///path";
-            reader.report(Problem::error("remote.store.url", why, remedy));
+            reader.report(Problem::error("remote.store.url", reason, remedy));
         }
-        if let Some(Err(why)) = self.store_endpoint.as_deref().map(check_endpoint) {
+        if let Some(Err(reason)) = self.store_endpoint.as_deref().map(check_endpoint) {
             let remedy = "Write https://host or http://host, with a port if necessary";
-            reader.report(Problem::error("remote.store.endpoint", why, remedy));
+            reader.report(Problem::error("remote.store.endpoint", reason, remedy));
         }
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn check_topic(name: &str, topic: &TopicConfig, remote: &Remote) -> R
     if !topic.remote_storage_enable {
         return Ok(());
     }
-    let refuse = |why: &str| Err(format!("remote.storage.enable=true {why}"));
+    let refuse = |reason: &str| Err(format!("remote.storage.enable=true {reason}"));
     if TopicName::new(name).is_ok_and(|name| name.is_internal()) {
         return refuse("is not possible for an internal topic; remove it");
     }

@@ -42,8 +42,8 @@ pub(crate) enum Mode {
 
 impl Mode {
     pub(crate) fn of(console: &Console, broker: &Broker) -> Self {
-        if let Some(why) = console.exposure.closed {
-            return Self::Closed(why);
+        if let Some(reason) = console.exposure.closed {
+            return Self::Closed(reason);
         }
         let config = broker.config();
         let is_exposed = !console.exposure.is_local && broker.authorizer().is_none();
@@ -92,7 +92,7 @@ pub(crate) async fn require_known_host(
 /// Returns the reason why the console serves no pages, if it does not.
 pub(crate) fn why_closed(console: &Console) -> Option<&'static str> {
     match console.broker().map(|broker| Mode::of(console, broker)) {
-        Some(Mode::Closed(why)) => Some(why),
+        Some(Mode::Closed(reason)) => Some(reason),
         _ => console.exposure.closed,
     }
 }

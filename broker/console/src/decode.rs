@@ -191,9 +191,10 @@ impl Decoder {
     fn framed_value(&self, plain: &[u8], origin: Origin) -> (String, String) {
         match origin {
             Ok(schema) => (indent(&String::from_utf8_lossy(plain), self.chars_max), schema),
-            Err(why) => {
-                (readable(plain, self.chars_max), format!("not decoded: {}", truncate(&why, 200)))
-            }
+            Err(reason) => (
+                readable(plain, self.chars_max),
+                format!("not decoded: {}", truncate(&reason, 200)),
+            ),
         }
     }
 
@@ -201,7 +202,7 @@ impl Decoder {
     fn value(&self, data: &[u8]) -> (String, String) {
         let chars = self.chars_max;
         let avro = |schema| {
-            let (value, framing) = decode_avro(data, schema).map_err(|why| ("Avro", why))?;
+            let (value, framing) = decode_avro(data, schema).map_err(|reason| ("Avro", reason))?;
             Ok((indent(&value.to_string(), chars), framing))
         };
         let decoded = match &self.format {
@@ -222,8 +223,8 @@ impl Decoder {
             Format::Avro(schema) => avro(schema.as_ref()),
             Format::Undecoded => Err(("decoded", "the page ran out of time".into())),
         };
-        decoded.unwrap_or_else(|(format, why): (&str, String)| {
-            (readable(data, chars), format!("not {format}: {}", truncate(&why, 200)))
+        decoded.unwrap_or_else(|(format, reason): (&str, String)| {
+            (readable(data, chars), format!("not {format}: {}", truncate(&reason, 200)))
         })
     }
 }

@@ -73,7 +73,7 @@ impl ClusterQuery {
         let ids: Vec<NodeId> = broker.image().brokers().iter().map(|one| one.id).collect();
         let probes: Vec<_> = ids.iter().map(|id| probe(&cluster, *id)).collect();
         for (id, probed) in ids.iter().zip(join_all(probes).await) {
-            let why = match probed {
+            let reason = match probed {
                 Ok(()) => {
                     cluster_query.reachable.insert(*id);
                     continue;
@@ -81,7 +81,7 @@ impl ClusterQuery {
                 Err(_) if !view.brokers.contains_key(id) => "is down".to_owned(),
                 Err(error) => format!("does not answer ({error})"),
             };
-            cluster_query.add_note(format!("Broker {id} {why}. {BROKER_IS_MISSING}"));
+            cluster_query.add_note(format!("Broker {id} {reason}. {BROKER_IS_MISSING}"));
         }
         Ok(cluster_query)
     }

@@ -114,9 +114,9 @@ impl Outcome {
     fn bytes(&self) -> usize {
         match self {
             Self::Done(message) => RESULT_BYTES + message.len(),
-            Self::Failed(why, fields) => {
+            Self::Failed(reason, fields) => {
                 let texts = fields.0.iter().map(|(name, value)| name.len() + value.len());
-                RESULT_BYTES + why.len() + texts.sum::<usize>()
+                RESULT_BYTES + reason.len() + texts.sum::<usize>()
             }
         }
     }
@@ -126,7 +126,7 @@ impl Outcome {
         let truncate = |text: &str| text.chars().take(TRUNCATED_CHARS).collect::<String>();
         match self {
             Self::Done(message) => Self::Done(truncate(&message)),
-            Self::Failed(why, _) => Self::Failed(truncate(&why), Fields::default()),
+            Self::Failed(reason, _) => Self::Failed(truncate(&reason), Fields::default()),
         }
     }
 }
@@ -174,9 +174,9 @@ impl Fields {
         name: &str,
     ) -> Result<Option<T>, client::Error> {
         let parse = |text: &str| {
-            let why =
+            let reason =
                 format!("the field \"{name}\" needs a whole number in its range, not \"{text}\"");
-            text.parse().map_err(|_| client::Error::Invalid(why))
+            text.parse().map_err(|_| client::Error::Invalid(reason))
         };
         self.get(name).map(parse).transpose()
     }
@@ -194,9 +194,10 @@ impl Fields {
     /// Parses a field with a `key=value` pair on each line.
     pub(crate) fn pairs(&self, name: &str) -> Result<Vec<(String, String)>, client::Error> {
         let pair = |line: &str| {
-            let why =
+            let reason =
                 || format!("each line of the field \"{name}\" must be key=value, not \"{line}\"");
-            let (key, value) = line.split_once('=').ok_or_else(|| client::Error::Invalid(why()))?;
+            let (key, value) =
+                line.split_once('=').ok_or_else(|| client::Error::Invalid(reason()))?;
             Ok((key.trim().to_owned(), value.trim().to_owned()))
         };
         self.text(name).lines().filter(|line| !line.trim().is_empty()).map(pair).collect()

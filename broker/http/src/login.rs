@@ -129,7 +129,10 @@ impl Login<'_> {
         issuers: &[Arc<Issuer>],
     ) -> Result<(String, Validity), Rejection> {
         let check = |issuer: &Arc<Issuer>| {
-            issuer.check(token).inspect_err(|why| debug!(%why, "rejected an OAuth token")).ok()
+            issuer
+                .check(token)
+                .inspect_err(|reason| debug!(%reason, "rejected an OAuth token"))
+                .ok()
         };
         let bearer = self.attempt("Bearer", None, || issuers.iter().find_map(check)).await?;
         Ok((bearer.user, Validity::Token(bearer.until)))

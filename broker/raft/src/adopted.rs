@@ -94,8 +94,8 @@ impl Adopted {
     pub fn read(disk: &AnyDisk, log_dir: &Path) -> io::Result<Option<Self>> {
         let path = path(log_dir);
         let Some(bytes) = read_if_exists(disk, &path)? else { return Ok(None) };
-        let invalid = |why: DecodeError| {
-            io::Error::new(io::ErrorKind::InvalidData, format!("{}: {why}", path.display()))
+        let invalid = |reason: DecodeError| {
+            io::Error::new(io::ErrorKind::InvalidData, format!("{}: {reason}", path.display()))
         };
         Self::decode(&bytes).map(Some).map_err(invalid)
     }

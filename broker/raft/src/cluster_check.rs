@@ -41,8 +41,8 @@ impl RaftHost {
             let introduced = introduced.iter().filter(|peer| options.names(&peer.endpoints));
             let answered = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
             let others: Vec<&NodeInfo> = answered.chain(introduced).collect();
-            if let Some(why) = foreign_controller(me, &members, &others) {
-                return Err(StartError::OtherControllers(why));
+            if let Some(reason) = foreign_controller(me, &members, &others) {
+                return Err(StartError::OtherControllers(reason));
             }
             let mut unresponsive = answers.iter().filter(|(_, answer)| answer.is_err());
             let all_are_known = unresponsive.all(|(named, _)| is_known(named, &members));
@@ -90,15 +90,15 @@ fn foreign_controller(me: &NodeInfo, members: &QuorumInfo, others: &[&NodeInfo])
     let reaches_ours = others.iter().any(is_ours);
     for other in others.iter().filter(|other| other.has_log) {
         let at = address(&other.endpoints);
-        let Some(why) = belongs_elsewhere(me, other, &at) else { continue };
+        let Some(reason) = belongs_elsewhere(me, other, &at) else { continue };
         let has_same_node_id = |voter: &ReplicaInfo| {
             voter.id == other.node_id && voter.directory_id != me.directory_id
         };
         let is_replaced = members.voters.iter().any(has_same_node_id);
         if !is_replaced || !(is_voter || reaches_ours) {
-            return Some(why);
+            return Some(reason);
         }
-        tracing::warn!("a node from another cluster is using a controller's address: {why}");
+        tracing::warn!("a node from another cluster is using a controller's address: {reason}");
     }
     None
 }

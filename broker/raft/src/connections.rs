@@ -100,7 +100,7 @@ impl ControllerConnections {
     }
 
     async fn connect(&self, key: &(Address, MessageClass)) -> io::Result<Connection> {
-        let refused = |why: String| io::Error::new(io::ErrorKind::ConnectionRefused, why);
+        let refused = |reason: String| io::Error::new(io::ErrorKind::ConnectionRefused, reason);
         let address = &key.0;
         let limit = self.options.connect_timeout;
         let stream = timeout(limit, self.connector.connect(address)).await;
@@ -164,8 +164,8 @@ impl Transport for ControllerConnections {
         let to = Arc::clone(to);
         async move {
             let Some(endpoint) = to.first() else {
-                let why = "the address of this controller is unknown";
-                return Err(io::Error::new(io::ErrorKind::ConnectionRefused, why));
+                let reason = "the address of this controller is unknown";
+                return Err(io::Error::new(io::ErrorKind::ConnectionRefused, reason));
             };
             let address = Address::new(&*endpoint.host, endpoint.port);
             connections.exchange(address, class, message).await

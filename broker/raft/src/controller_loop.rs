@@ -174,10 +174,10 @@ impl ControllerLoop {
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
                 biased;
-                Err(why) = late_answers => Err(why),
+                Err(reason) = late_answers => Err(reason),
                 outcome = self.serve() => outcome,
             },
-            Some(Err(why)) => Err(why),
+            Some(Err(reason)) => Err(reason),
             // The host was shut down during startup.
             None => Ok(()),
         };
@@ -320,10 +320,10 @@ impl ControllerLoop {
     }
 
     /// Ends the active controller, if there is one, and fails its pending requests with this error.
-    fn step_down(&mut self, why: &SubmitError) {
+    fn step_down(&mut self, reason: &SubmitError) {
         self.committing = None;
         if let Role::Active(_, controller) = std::mem::replace(&mut self.role, Role::Standby) {
-            send_replies(controller.resign(why));
+            send_replies(controller.resign(reason));
         }
     }
 

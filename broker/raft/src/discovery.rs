@@ -85,18 +85,20 @@ impl RaftHost {
             match next_step(&me, self.local.adopted(), options, &answers) {
                 DiscoveryStep::Create(initial_voters) => {
                     if let Some(veto) = veto.take()
-                        && let Some(why) = veto.await
+                        && let Some(reason) = veto.await
                     {
-                        return Err(StartError::NotCreated(why));
+                        return Err(StartError::NotCreated(reason));
                     }
                     self.local.initialize(initial_voters).await.map_err(StartError::Failed)?;
                 }
                 DiscoveryStep::Join(members) => {
                     log_if_new(&mut last_logged, self.request_join(&me, options, members).await)
                 }
-                DiscoveryStep::Wait(why) => log_if_new(&mut last_logged, why),
-                DiscoveryStep::Refuse(why) => return Err(StartError::Voters(why)),
-                DiscoveryStep::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
+                DiscoveryStep::Wait(reason) => log_if_new(&mut last_logged, reason),
+                DiscoveryStep::Refuse(reason) => return Err(StartError::Voters(reason)),
+                DiscoveryStep::OtherCluster(reason) => {
+                    return Err(StartError::OtherControllers(reason));
+                }
             }
             if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
                 return Ok(());
@@ -173,11 +175,11 @@ impl RaftHost {
         let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
         let joining = JoinRequest { directory_id: me.directory_id, member, role: options.role };
         match self.call_active(&Message::Join(joining), at).await {
-            Ok(Response::JoinedAsObserver(why)) => {
-                format!("this node has joined the quorum as an observer: {why}")
+            Ok(Response::JoinedAsObserver(reason)) => {
+                format!("this node has joined the quorum as an observer: {reason}")
             }
             Ok(_) => "this node has joined the cluster".into(),
-            Err(why) => format!("this node cannot join the cluster yet: {why}"),
+            Err(reason) => format!("this node cannot join the cluster yet: {reason}"),
         }
     }
 
@@ -205,7 +207,7 @@ impl RaftHost {
             match self.call_at(&at, MessageClass::Requests, message, JOIN_WAIT_MAX).await {
                 Ok(Response::Redirect(leader)) => next.push_front(leader.into()),
                 Ok(answer) => return Ok(answer),
-                Err(why) => refusals.push(format!("{}: {why}", address(&at))),
+                Err(reason) => refusals.push(format!("{}: {reason}", address(&at))),
             }
             tried.push(at);
         }
@@ -312,7 +314,7 @@ fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
 
 fn decode_answer(answer: &[u8]) -> Result<Response, String> {
     match Response::decode(answer) {
-        Ok(Response::Refused(why)) => Err(why.to_string()),
+        Ok(Response::Refused(reason)) => Err(reason.to_string()),
         Ok(answer) => Ok(answer),
         Err(error) => Err(error.to_string()),
     }

@@ -47,10 +47,10 @@ pub(crate) fn next_step(
         let at = address(&named.endpoints);
         let other = match answer {
             Ok(other) => other,
-            Err(why) => {
+            Err(reason) => {
                 missing.push(match named.id {
-                    Some(id) => format!("{id} ({at}: {why})"),
-                    None => format!("{at} ({why})"),
+                    Some(id) => format!("{id} ({at}: {reason})"),
+                    None => format!("{at} ({reason})"),
                 });
                 continue;
             }
@@ -102,7 +102,7 @@ fn choose_creator(
     let adopters = all.iter().filter(|one| one.adopted.is_some());
     let adopters: Vec<NodeId> = adopters.map(|one| one.node_id).collect();
     match adopted.map(|adopted| adopted.check_majority(&adopters)) {
-        Some(Err(why)) => DiscoveryStep::Refuse(why),
+        Some(Err(reason)) => DiscoveryStep::Refuse(reason),
         Some(Ok(())) | None => DiscoveryStep::Create(initial_voters),
     }
 }
@@ -126,8 +126,8 @@ fn contradiction(
     let at = address(&named.endpoints);
     let found = other.node_id;
     if let Some(id) = named.id.filter(|id| found != *id) {
-        let why = format!("expected node {id} at {at}, but found node {found}");
-        return Some(DiscoveryStep::Refuse(why));
+        let reason = format!("expected node {id} at {at}, but found node {found}");
+        return Some(DiscoveryStep::Refuse(reason));
     }
     belongs_elsewhere(me, other, &at).map(DiscoveryStep::OtherCluster)
 }

@@ -123,8 +123,8 @@ impl RaftLogStorage<Types> for LogStore {
         match timeout(VOTE_WAIT_MAX, self.writer.write_durably(vec![record])).await {
             Ok(written) => written,
             Err(_) => {
-                let why = format!("the disk did not store a vote within {VOTE_WAIT_MAX:?}");
-                Err(io::Error::new(io::ErrorKind::TimedOut, why))
+                let reason = format!("the disk did not store a vote within {VOTE_WAIT_MAX:?}");
+                Err(io::Error::new(io::ErrorKind::TimedOut, reason))
             }
         }
     }
@@ -154,8 +154,8 @@ impl RaftLogStorage<Types> for LogStore {
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         let saved = self.saved.lock().as_ref().and_then(|saved| saved.last_log_id);
         if saved.is_none_or(|saved| saved.index < upto.index) {
-            let why = format!("cannot purge the log up to {upto}: no snapshot covers it");
-            return Err(io::Error::other(why));
+            let reason = format!("cannot purge the log up to {upto}: no snapshot covers it");
+            return Err(io::Error::other(reason));
         }
         let record = JournalRecord::Purge(upto);
         self.add(record.clone());

@@ -76,8 +76,8 @@ impl Transport for NoTransport {
         _: MessageClass,
         _: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
-        let why = "this controller has no connections to others";
-        std::future::ready(Err(io::Error::other(why))).boxed()
+        let reason = "this controller has no connections to others";
+        std::future::ready(Err(io::Error::other(reason))).boxed()
     }
 
     fn is_refused(&self, _: &Arc<[Endpoint]>) -> BoxFuture<'static, bool> {
@@ -163,9 +163,9 @@ impl Peer {
             Err(_) => Err(format!("no response within {wait:?}")),
         };
         match answer {
-            Ok(Response::Refused(why)) => Err(Unreachable::from_string(why)),
+            Ok(Response::Refused(reason)) => Err(Unreachable::from_string(reason)),
             Ok(answer) => Ok(answer),
-            Err(why) => Err(Unreachable::from_string(why)),
+            Err(reason) => Err(Unreachable::from_string(reason)),
         }
     }
 
@@ -284,7 +284,7 @@ impl RaftNetworkV2<Types> for Peer {
         let sending = std::pin::pin!(self.send_snapshot(vote, snapshot));
         match select(sending, std::pin::pin!(cancel)).await {
             Either::Left((Ok(vote), _)) => Ok(SnapshotResponse::new(vote)),
-            Either::Left((Err(why), _)) => Err(Unreachable::from_string(why).into()),
+            Either::Left((Err(reason), _)) => Err(Unreachable::from_string(reason).into()),
             Either::Right((closed, _)) => Err(closed.into()),
         }
     }

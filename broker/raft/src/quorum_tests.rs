@@ -318,10 +318,10 @@ async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
             let old = copied(&quorum.disks[&victim]);
             quorum.create(names(10..20)).await;
             sleep(Duration::from_secs(1)).await;
-            let why = refusal(&mut quorum, victim, old).await;
-            assert!(why.contains("this disk is out of date"), "seed {seed}: {why}");
-            let why = refusal_of_empty(&mut quorum, victim).await;
-            assert!(why.contains("has nothing, but node"), "seed {seed}: {why}");
+            let reason = refusal(&mut quorum, victim, old).await;
+            assert!(reason.contains("this disk is out of date"), "seed {seed}: {reason}");
+            let reason = refusal_of_empty(&mut quorum, victim).await;
+            assert!(reason.contains("has nothing, but node"), "seed {seed}: {reason}");
             quorum.create(names(20..30)).await;
             assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");
         }
@@ -349,8 +349,8 @@ async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
             quorum.open(id).await;
         }
         let host = quorum.network.0.lock().hosts[&victim].clone();
-        let why = host.stopped().await.expect_err("it must not join the quorum");
-        assert!(why.contains("this disk is out of date"), "seed {seed}: {why}");
+        let reason = host.stopped().await.expect_err("it must not join the quorum");
+        assert!(reason.contains("this disk is out of date"), "seed {seed}: {reason}");
         quorum.network.0.lock().hosts.remove(&victim);
         quorum.create(names(20..30)).await;
         assert_eq!(quorum.wait_for_same_image().await, 30, "seed {seed}");

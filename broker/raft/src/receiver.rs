@@ -155,7 +155,7 @@ impl LocalMember for Receiver {
                 Ok((_, message)) => self.answer(Message::sender(&bytes), message).await,
                 Err(error) => Err(error.to_string()),
             };
-            answer.unwrap_or_else(|why| Response::Refused(why.into())).encode()
+            answer.unwrap_or_else(|reason| Response::Refused(reason.into())).encode()
         }
         .boxed()
     }

@@ -173,12 +173,12 @@ pub(crate) enum SnapshotError {
         source: io::Error,
     },
     /// The snapshot is unreadable.
-    #[error("{path}: {why}")]
+    #[error("{path}: {reason}")]
     Unreadable {
         /// The file.
         path: PathBuf,
         /// The reason.
-        why: DecodeError,
+        reason: DecodeError,
     },
 }
 
@@ -209,8 +209,8 @@ impl Snapshots {
         let path = dir.join(newest);
         let bytes = disk::read_file(&snapshots.disk, &path);
         let bytes = bytes.map_err(|source| snapshots.error(&path, source))?;
-        let state =
-            AppliedState::decode(&bytes).map_err(|why| SnapshotError::Unreadable { path, why })?;
+        let state = AppliedState::decode(&bytes)
+            .map_err(|reason| SnapshotError::Unreadable { path, reason })?;
         *snapshots.saved.lock() = Some(state.meta());
         snapshots.bytes.store(bytes.len() as u64, Ordering::Relaxed);
         Ok((snapshots, Some(state)))
@@ -382,9 +382,9 @@ mod tests {
         let disk = MemDisk::new();
         let (snapshots, _) = open(&disk);
         snapshots.write(&Path::new("/").join(name(None)), &bytes).expect("the disk works");
-        let why = Snapshots::open(disk.any(), Path::new("/")).map(drop).expect_err("too new");
+        let reason = Snapshots::open(disk.any(), Path::new("/")).map(drop).expect_err("too new");
         assert_eq!(
-            why.to_string(),
+            reason.to_string(),
             "/00000000000000000000-0000000000.checkpoint: the metadata snapshot has version 1, but this release supports up to 0: it \
              comes from a newer release. Run that release or a later one"
         );

@@ -123,8 +123,8 @@ impl RaftHost {
 
     /// Returns the reason why the host stopped during startup.
     pub(crate) async fn why_stopped(&self) -> StartError {
-        let why = self.stopped().await.err();
-        StartError::Failed(why.unwrap_or_else(|| "it was stopped".into()))
+        let reason = self.stopped().await.err();
+        StartError::Failed(reason.unwrap_or_else(|| "it was stopped".into()))
     }
 }
 
@@ -174,10 +174,10 @@ pub(crate) async fn open(
     let raft = Raft::new(me, Arc::new(config), network, log.clone(), state_machine.clone()).await;
     let raft = match raft {
         Ok(raft) => raft,
-        Err(why) => {
+        Err(reason) => {
             // The cause may be a hung disk.
             let _ = timeout(CLOSE_WAIT_MAX, writer.close()).await;
-            return Err(StartError::Failed(why.to_string()));
+            return Err(StartError::Failed(reason.to_string()));
         }
     };
     let components = Components {

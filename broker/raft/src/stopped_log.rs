@@ -35,9 +35,9 @@ impl StoppedLog {
         let saved = log.saved.as_ref();
         check_consistent(contents, saved, &dir)?;
         if contents.last() < saved.and_then(|saved| saved.last_applied) {
-            let why =
+            let reason =
                 "the node stopped while it installed a snapshot. Start it, stop it, and try again";
-            return Err(StartError::Unreadable(why.into()));
+            return Err(StartError::Unreadable(reason.into()));
         }
         match contents.last().zip(membership(contents, saved).cloned()) {
             Some((last, membership)) => Ok(Self { disk, dir, log, last, membership }),

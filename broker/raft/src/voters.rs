@@ -69,6 +69,6 @@ impl RaftHost {
 
     async fn call_leader(&self, message: Message) -> Result<(), ApiError> {
         let outcome = self.call_active(&message, self.known_controllers(&[])).await;
-        outcome.map(drop).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
+        outcome.map(drop).map_err(|reason| ApiError::new(ErrorCode::InvalidRequest, reason))
     }
 }

@@ -158,15 +158,15 @@ impl SchemaRegistry {
         loop {
             match self.attempt(job, began + TIMEOUT).await {
                 Ok(reply) => return reply,
-                Err(RetryReason::Log(SchemaLogError::ReadOnly(why))) => {
-                    return error_reply(42205, why);
+                Err(RetryReason::Log(SchemaLogError::ReadOnly(reason))) => {
+                    return error_reply(42205, reason);
                 }
-                Err(RetryReason::Log(SchemaLogError::Unavailable(why))) => {
+                Err(RetryReason::Log(SchemaLogError::Unavailable(reason))) => {
                     if let Some(reply) = self.fall_back(job, began.elapsed()).await {
                         return reply;
                     }
                     if began.elapsed() >= TIMEOUT {
-                        return error_reply(50004, why);
+                        return error_reply(50004, reason);
                     }
                     sleep(BACKOFF).await;
                 }
@@ -252,9 +252,9 @@ impl SchemaRegistry {
                 Ok(false) => {}
                 // The append may have happened. A second deletion of the latest version would then
                 // delete another one.
-                Err(SchemaLogError::Unavailable(why)) if job.request.is_deletion() => {
-                    let why = format!("The deletion may or may not have happened: {why}");
-                    return Ok(error_reply(50002, why));
+                Err(SchemaLogError::Unavailable(reason)) if job.request.is_deletion() => {
+                    let reason = format!("The deletion may or may not have happened: {reason}");
+                    return Ok(error_reply(50002, reason));
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -315,9 +315,9 @@ impl Job {
         let answer = catch_unwind(AssertUnwindSafe(|| self.request.answer(&context, &mut checks)));
         checks.release();
         answer.unwrap_or_else(|_| {
-            let why =
+            let reason =
                 "The registry failed to process this request; the broker's log has the details";
-            Ok(Answer { reply: error_reply(50001, why), entries: Vec::new() })
+            Ok(Answer { reply: error_reply(50001, reason), entries: Vec::new() })
         })
     }
 }

@@ -72,8 +72,8 @@ impl CheckConfig {
                     self.output.print(out, &keys)?;
                     out.flush()?;
                 }
-                for Problem { severity, what, why, remedy } in &report.problems {
-                    eprintln!("{}: {what}\n  why: {why}\n  try: {remedy}", label(*severity));
+                for Problem { severity, what, reason, remedy } in &report.problems {
+                    eprintln!("{}: {what}\n  why: {reason}\n  try: {remedy}", label(*severity));
                 }
             }
         }
@@ -130,9 +130,9 @@ fn row(entry: &Entry) -> [Cell; 7] {
 
 fn problems(report: &Report) -> Listing {
     let mut listing = Listing::new(PROBLEMS);
-    for Problem { severity, what, why, remedy } in &report.problems {
-        let [what, why, remedy] = [what, why, remedy].map(|text| text.as_str().into());
-        listing.row([label(*severity).into(), what, why, remedy]);
+    for Problem { severity, what, reason, remedy } in &report.problems {
+        let [what, reason, remedy] = [what, reason, remedy].map(|text| text.as_str().into());
+        listing.row([label(*severity).into(), what, reason, remedy]);
     }
     listing
 }

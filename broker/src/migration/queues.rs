@@ -50,8 +50,8 @@ pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<
     scanned.map_err(|error| Failure::other("read the groups", &error))?;
     let quoted = |names: BTreeSet<String>| list(names.iter().map(|name| format!("{name:?}")));
     if let Some(names) = quoted(groups) {
-        let why = format!("Kafka {release} cannot load share groups or streams groups: {names}");
-        return Err(Failure::failed(why).advise(if level >= DRAFTS_LEVEL {
+        let reason = format!("Kafka {release} cannot load share groups or streams groups: {names}");
+        return Err(Failure::failed(reason).advise(if level >= DRAFTS_LEVEL {
             "use Kafka 4.2 or later. For this release, delete these groups, and wait until compaction has removed their records from \
              __consumer_offsets"
         } else {
@@ -59,10 +59,10 @@ pub(super) fn check(dirs: &[PathBuf], image: &Image, target: Release) -> Result<
         }));
     }
     quoted(archiving).map_or(Ok(()), |names| {
-        let why = format!(
+        let reason = format!(
             "Kafka {release} has no dead letter topics, but records of these share groups are waiting for one: {names}"
         );
-        Err(Failure::failed(why).advise(
+        Err(Failure::failed(reason).advise(
             "use Kafka 4.4, or start the cluster and let the groups run until their dead letters are written",
         ))
     })

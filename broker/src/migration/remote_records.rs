@@ -38,8 +38,8 @@ pub(super) fn check_release(
     }
     let lost = topics.iter().map(ToString::to_string).filter(|name| !local_only.contains(name));
     list(lost).map_or(Ok(()), |names| {
-        let why = format!("Kafka cannot read the records that only the object store has: {names}");
-        Err(Failure::failed(why).advise(
+        let reason = format!("Kafka cannot read the records that only the object store has: {names}");
+        Err(Failure::failed(reason).advise(
             "give them up with --local-only TOPIC on every node, or start the cluster and copy these topics to Kafka",
         ))
     })

@@ -114,7 +114,7 @@ pub(super) async fn prepare_demo(options: &DevOptions, dir: &Path) -> io::Result
     };
     stop_all(&mut members).await;
     match failure {
-        Some(Error::Invalid(why)) => Err(io::Error::other(why)),
+        Some(Error::Invalid(reason)) => Err(io::Error::other(reason)),
         // Any other failure also occurs in the real start, and the demo then writes what is
         // missing.
         _ => Ok(()),

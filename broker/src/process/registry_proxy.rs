@@ -76,13 +76,13 @@ async fn await_registry(container: &RegistryContainer) -> Result<(), String> {
     loop {
         match prepare(&admin, container.compatibility.as_deref()).await {
             Ok(()) => return Ok(()),
-            Err(NotReady::Temporary(why)) if Instant::now() < until => {
-                if why != reported {
-                    warn!(%why, "waiting for the cluster");
-                    reported = why;
+            Err(NotReady::Temporary(reason)) if Instant::now() < until => {
+                if reason != reported {
+                    warn!(%reason, "waiting for the cluster");
+                    reported = reason;
                 }
             }
-            Err(NotReady::Temporary(why) | NotReady::Permanent(why)) => return Err(why),
+            Err(NotReady::Temporary(reason) | NotReady::Permanent(reason)) => return Err(reason),
         }
         sleep(RETRY_PAUSE).await;
     }
@@ -123,10 +123,10 @@ fn request(method: &str, target: &str, body: Option<Value>) -> CallRegistry {
 async fn call(admin: &Admin, request: CallRegistry) -> Result<Value, NotReady> {
     let reply = admin.ask_any(&request, "reach the schema registry").await?;
     let body: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-    let why = format!("{} {} has failed: {}", request.method, request.target, body["message"]);
+    let reason = format!("{} {} has failed: {}", request.method, request.target, body["message"]);
     match reply.status {
         200 => Ok(body),
-        403 => Err(NotReady::Permanent(why)),
-        _ => Err(NotReady::Temporary(why)),
+        403 => Err(NotReady::Permanent(reason)),
+        _ => Err(NotReady::Temporary(reason)),
     }
 }

@@ -262,9 +262,9 @@ async fn run_until_signal(
     let running = tokio::select! {
         running = start => running?,
         // Startup may be interrupted at any step: the next start continues from the state on disk.
-        why = stop.recv() => {
-            tracing::info!(why, "stopping");
-            supervisor::stopping(why);
+        reason = stop.recv() => {
+            tracing::info!(reason, "stopping");
+            supervisor::stopping(reason);
             return Ok(());
         }
     };
@@ -277,22 +277,22 @@ async fn run_until_signal(
         print_note(text);
     }
     let demo = announce(&running);
-    let why = tokio::select! {
-        why = stop.recv() => why,
+    let reason = tokio::select! {
+        reason = stop.recv() => reason,
         failed = running.failed() => {
             supervisor::stopping("an error");
             return Err(failed);
         }
     };
-    tracing::info!(why, "stopping");
-    supervisor::stopping(why);
+    tracing::info!(reason, "stopping");
+    supervisor::stopping(reason);
     if let Some(demo) = demo {
         demo.stop().await;
     }
     tokio::select! {
         biased;
         () = running.drain_queues() => {}
-        why = stop.recv() => tracing::warn!(why, "no longer waiting for share groups"),
+        reason = stop.recv() => tracing::warn!(reason, "no longer waiting for share groups"),
         failed = running.failed() => return Err(failed),
     }
     running.stop().await;

@@ -22,8 +22,8 @@ pub(super) fn serving(addresses: &str) {
 }
 
 /// Reports that the broker has begun to stop, with the reason.
-pub(super) fn stopping(why: &str) {
-    notify(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {why}"))]);
+pub(super) fn stopping(reason: &str) {
+    notify(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {reason}"))]);
 }
 
 /// Notifies the watchdog as long as the runtime is responsive, if systemd has enabled the watchdog

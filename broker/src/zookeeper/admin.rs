@@ -59,8 +59,9 @@ pub(super) async fn create(
 ) -> Result<(), Failure> {
     let done = match *names {
         ["config", "topics", _] if data.len() > CONFIG_BYTES_MAX => {
-            let why = format!("the settings of a topic may have at most {CONFIG_BYTES_MAX} bytes");
-            return Err(Failure::invalid(why));
+            let reason =
+                format!("the settings of a topic may have at most {CONFIG_BYTES_MAX} bytes");
+            return Err(Failure::invalid(reason));
         }
         ["config", "topics", topic] => {
             let ConfigDocument { config } = parse(data)?;
@@ -71,8 +72,8 @@ pub(super) async fn create(
             // Without this check, a tool that reconnects between its two writes would create a
             // topic without its settings.
             let Some(new) = new_topic.take().filter(|new| new.topic == name) else {
-                let why = format!("create /config/topics/{name} first, on the same connection");
-                return Err(Failure::invalid(why));
+                let reason = format!("create /config/topics/{name} first, on the same connection");
+                return Err(Failure::invalid(reason));
             };
             let assignment = assignment(data)?;
             let configs = new.config.into_iter().collect();
@@ -120,8 +121,8 @@ pub(super) async fn update(
             let current = assignment(current)?;
             let wanted = assignment(data)?;
             let Some(added) = wanted.strip_prefix(current.as_slice()) else {
-                let why = "partitions can only be added. Use a reassignment to move replicas";
-                return Err(Failure::invalid(why));
+                let reason = "partitions can only be added. Use a reassignment to move replicas";
+                return Err(Failure::invalid(reason));
             };
             if added.is_empty() {
                 return Ok(());

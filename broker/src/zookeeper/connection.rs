@@ -47,8 +47,8 @@ pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Pe
     let reservation = memory_pool.reserve(MemoryCategory::Sessions, 0);
     let mut socket =
         Socket { stream, frames: FrameDecoder::new(HANDSHAKE_LIMITS), watch_bytes: 0, reservation };
-    if let Err(Closed(Some(why))) = Box::pin(serve_frames(&mut socket, &service, &peer)).await {
-        service.report(peer.address, &why);
+    if let Err(Closed(Some(reason))) = Box::pin(serve_frames(&mut socket, &service, &peer)).await {
+        service.report(peer.address, &reason);
     }
 }
 
@@ -159,7 +159,7 @@ impl From<Malformed> for Closed {
 impl From<Failure> for Closed {
     fn from(failure: Failure) -> Self {
         match failure {
-            Failure::Refused(_, why) | Failure::Unavailable(why) => Self(Some(why)),
+            Failure::Refused(_, reason) | Failure::Unavailable(reason) => Self(Some(reason)),
             Failure::Code(_) | Failure::SessionLost => Self(None),
         }
     }

@@ -128,8 +128,8 @@ fn topic_id(service: &Service) -> Option<TopicId> {
 pub(super) async fn protect(service: &Service) {
     let mut images = service.broker.controller().subscribe();
     loop {
-        if let Err(Failure::Unavailable(why)) = service.protect_log().await {
-            warn!(why, "the ZooKeeper service accepts no clients, and will try again");
+        if let Err(Failure::Unavailable(reason)) = service.protect_log().await {
+            warn!(reason, "the ZooKeeper service accepts no clients, and will try again");
             sleep(REQUEST_TIME).await;
         } else if let Err(error) = Box::pin(service.restore_log_settings()).await {
             warn!(%error, "the ZooKeeper service cannot restore the settings of {LOG_TOPIC}, and will try again");

@@ -76,8 +76,8 @@ async fn accept(port: &port::Port, service: &Arc<Service>) {
         if connections.len() >= total_max {
             service.report(address, &format!("zookeeper.max.connections={total_max} is reached"));
         } else if Arc::strong_count(peer) > peer_max {
-            let why = format!("zookeeper.max.connections.per.ip={peer_max} is reached");
-            service.report(address, &why);
+            let reason = format!("zookeeper.max.connections.per.ip={peer_max} is reached");
+            service.report(address, &reason);
         } else {
             connections.spawn(connection::serve(stream, Arc::clone(service), Arc::clone(peer)));
         }

@@ -167,12 +167,12 @@ impl Service {
     }
 
     /// Logs why a client's request or connection has failed, at most once a second.
-    pub(super) fn report(&self, address: IpAddr, why: &str) {
+    pub(super) fn report(&self, address: IpAddr, reason: &str) {
         let mut next = self.next_report.lock();
         let now = Instant::now();
         if now >= *next {
             *next = now + REPORT_INTERVAL;
-            warn!(%address, why, "cannot serve a ZooKeeper client");
+            warn!(%address, reason, "cannot serve a ZooKeeper client");
         }
     }
 }

@@ -36,9 +36,9 @@ impl FromStr for Location {
     type Err = OpenError;
 
     fn from_str(url: &str) -> Result<Self, OpenError> {
-        let invalid = |why: &str| {
+        let invalid = |reason: &str| {
             OpenError::new(format!(
-                "remote.store.url={url} is invalid: {why}. Use s3://bucket/prefix, \
+                "remote.store.url={url} is invalid: {reason}. Use s3://bucket/prefix, \
                  gs://bucket/prefix, az://container/prefix or file:///path"
             ))
         };

@@ -47,11 +47,11 @@ pub(crate) struct Chunk {
 
 /// The reason why a dump cannot be read.
 #[derive(Debug, thiserror::Error)]
-#[error("at byte {position}, after {records} records: {why}")]
+#[error("at byte {position}, after {records} records: {reason}")]
 pub(crate) struct Damage {
     position: u64,
     records: u64,
-    why: String,
+    reason: String,
 }
 
 fn checksum(tag_and_length: &[u8], payload: &[u8]) -> [u8; 4] {
@@ -133,7 +133,7 @@ impl<R: Read> DumpReader<R> {
         if !(0..self.partitions).contains(&tag) {
             return Err(self.damage(format!("the topic had no partition {tag}")));
         }
-        let records = decode(payload).map_err(|why| self.damage(why))?;
+        let records = decode(payload).map_err(|reason| self.damage(reason))?;
         self.position += bytes as u64;
         self.records += records.len() as u64;
         Ok(Some(Chunk { partition: PartitionIndex(tag), records, bytes }))
@@ -166,8 +166,8 @@ impl<R: Read> DumpReader<R> {
         read.map(|_| bytes).map_err(|error| self.damage(error.to_string()))
     }
 
-    fn damage(&self, why: impl Into<String>) -> Damage {
-        Damage { position: self.position, records: self.records, why: why.into() }
+    fn damage(&self, reason: impl Into<String>) -> Damage {
+        Damage { position: self.position, records: self.records, reason: reason.into() }
     }
 }
 

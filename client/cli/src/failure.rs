@@ -49,14 +49,14 @@ impl From<Exit> for ExitCode {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     what: String,
-    why: Option<String>,
+    reason: Option<String>,
     advice: Option<String>,
     exit: Exit,
 }
 
 impl Failure {
     fn new(what: impl Into<String>, exit: Exit) -> Self {
-        Self { what: what.into(), why: None, advice: None, exit }
+        Self { what: what.into(), reason: None, advice: None, exit }
     }
 
     /// Creates a failure for an invalid command line.
@@ -118,18 +118,18 @@ impl Failure {
     }
 
     /// Adds the cause.
-    pub fn because(mut self, why: impl Into<String>) -> Self {
-        self.why = Some(why.into());
+    pub fn because(mut self, reason: impl Into<String>) -> Self {
+        self.reason = Some(reason.into());
         self
     }
 
     /// Turns this failure into the cause of another one.
     pub fn context(self, what: impl Into<String>) -> Self {
-        let cause = match &self.why {
-            Some(why) => format!("{}: {why}", self.what),
+        let cause = match &self.reason {
+            Some(reason) => format!("{}: {reason}", self.what),
             None => self.what,
         };
-        Self { what: what.into(), why: Some(cause), ..self }
+        Self { what: what.into(), reason: Some(cause), ..self }
     }
 
     /// Sets the advice.
@@ -179,7 +179,7 @@ impl From<Error> for Failure {
             Kind::Failed => Exit::Failed,
         };
         let advice = crate::denials::advice(&error).or_else(|| error.advice());
-        Self { what: error.what(), why: error.why(), advice, exit }
+        Self { what: error.what(), reason: error.reason(), advice, exit }
     }
 }
 
@@ -213,8 +213,8 @@ impl From<io::Error> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "error: {}", printable_lines(&self.what))?;
-        if let Some(why) = &self.why {
-            write!(f, "\n  why: {}", printable_lines(why))?;
+        if let Some(reason) = &self.reason {
+            write!(f, "\n  why: {}", printable_lines(reason))?;
         }
         if let Some(advice) = &self.advice {
             write!(f, "\n  try: {}", printable_lines(advice))?;

@@ -226,8 +226,10 @@ impl Decoder {
                 let value = schema.decode(&payload.concat());
                 Some(value.map(|value| Decoded { value, format: schema.format(), id }))
             }
-            Cached::Denied(_, why) => Some(Err(format!("schema {id} cannot be fetched: {why}"))),
-            Cached::Invalid(why) => Some(Err(format!("schema {id} cannot be parsed: {why}"))),
+            Cached::Denied(_, reason) => {
+                Some(Err(format!("schema {id} cannot be fetched: {reason}")))
+            }
+            Cached::Invalid(reason) => Some(Err(format!("schema {id} cannot be parsed: {reason}"))),
             Cached::Unknown(_) => None,
         }
     }

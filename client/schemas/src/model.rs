@@ -140,9 +140,9 @@ impl Steps {
 
     /// Takes steps, or fails if too few are left.
     pub fn take(&mut self, steps: usize) -> Result<(), Invalid> {
-        let why = "the comparison of the schemas is too costly. Simplify their unions and their recursion, or set the subject's \
+        let reason = "the comparison of the schemas is too costly. Simplify their unions and their recursion, or set the subject's \
                    compatibility to NONE";
-        self.0 = self.0.checked_sub(steps).ok_or_else(|| Invalid::TooLarge(why.into()))?;
+        self.0 = self.0.checked_sub(steps).ok_or_else(|| Invalid::TooLarge(reason.into()))?;
         Ok(())
     }
 }

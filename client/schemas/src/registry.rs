@@ -259,9 +259,9 @@ async fn ask_server(
     base: &Url,
     call: CallRegistry,
 ) -> Result<(u16, Bytes), RegistryError> {
-    let failed = |why: &dyn fmt::Display| {
+    let failed = |reason: &dyn fmt::Display| {
         RegistryError::Failed(format!(
-            "cannot ask the registry at {}: {why}",
+            "cannot ask the registry at {}: {reason}",
             base.origin().ascii_serialization()
         ))
     };

@@ -179,8 +179,8 @@ impl Admin {
         let mut ignored = Vec::new();
         for config in response.results.iter().flat_map(|result| &result.configs) {
             let documentation = config.documentation.as_deref().unwrap_or_default();
-            if let Some((_, why)) = documentation.split_once(protocol::NO_EFFECT) {
-                ignored.push((config.name.to_string(), why.to_owned()));
+            if let Some((_, reason)) = documentation.split_once(protocol::NO_EFFECT) {
+                ignored.push((config.name.to_string(), reason.to_owned()));
             }
         }
         Ok(ignored)

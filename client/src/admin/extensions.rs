@@ -97,11 +97,11 @@ impl Admin {
     #[boxed]
     pub async fn purge_topic(&self, id: TopicId) -> Result<(), Error> {
         if self.purge_topics([id]).await?.is_empty() {
-            let why = format!("no deleted topic has the id {id}");
+            let reason = format!("no deleted topic has the id {id}");
             return Err(Error::refused(
                 "purge a deleted topic",
                 ErrorCode::UnknownTopicId,
-                Some(&why),
+                Some(&reason),
             ));
         }
         Ok(())
@@ -131,8 +131,8 @@ pub async fn call_extension<E: Extension>(
     doing: &str,
 ) -> Result<E::Response, Error> {
     let address = connection.address().clone();
-    let why = format!("{address} does not support this; it needs Sapwood");
-    let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why));
+    let reason = format!("{address} does not support this; it needs Sapwood");
+    let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&reason));
     connection.versions().pick(ApiKey::DescribeCluster, &address).map_err(|_| unsupported())?;
     call_if_known(connection, request, doing, Duration::ZERO).await?.ok_or_else(unsupported)
 }

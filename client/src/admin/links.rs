@@ -119,8 +119,9 @@ async fn call<E: Extension>(
 ) -> Result<E::Response, Error> {
     call_if_known(connection, request, doing, wait).await?.ok_or_else(|| {
         let address = connection.address();
-        let why = format!("{address} has no links; connect to the Sapwood cluster, not to Kafka");
-        Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why))
+        let reason =
+            format!("{address} has no links; connect to the Sapwood cluster, not to Kafka");
+        Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&reason))
     })
 }
 

@@ -67,6 +67,10 @@ fn offline(view: &ClusterView, topic: &str) -> Option<Error> {
     let is_offline =
         |one: &&Partition| Replicas::of(one).is_offline(|id| !view.brokers.contains_key(&id));
     let index = view.topics.get(topic)?.partitions.iter().find(is_offline)?.index;
-    let why = format!("{topic}-{index} has no leader");
-    Some(Error::refused("reach all coordinators", ErrorCode::CoordinatorNotAvailable, Some(&why)))
+    let reason = format!("{topic}-{index} has no leader");
+    Some(Error::refused(
+        "reach all coordinators",
+        ErrorCode::CoordinatorNotAvailable,
+        Some(&reason),
+    ))
 }

@@ -89,7 +89,7 @@ impl Queues {
                     .records
                     .iter()
                     .flat_map(|record| &record.blockers)
-                    .map(|why| (Some(partition), why.clone())),
+                    .map(|reason| (Some(partition), reason.clone())),
             );
         }
         if group.members.is_empty() {
@@ -105,20 +105,20 @@ impl Queues {
                 && !group.members.is_empty()
                 && state.offset.lag != Some(0)
             {
-                let why =
+                let reason =
                     if group.members.iter().any(|member| member.assignment.contains(partition)) {
                         "The partition is assigned, but no member fetches from it."
                     } else {
                         "The partition is not assigned to any member."
                     };
-                reasons.push((Some(partition), why.into()));
+                reasons.push((Some(partition), reason.into()));
             }
             reasons.extend(
                 state
                     .records
                     .iter()
                     .flat_map(|record| delays(record, group))
-                    .map(|why| (Some(partition), why)),
+                    .map(|reason| (Some(partition), reason)),
             );
         }
         reasons

@@ -16,8 +16,8 @@ pub(super) async fn fetch_metadata(
 ) -> Result<MetadataResponse, Error> {
     if *wanted != TopicSelection::Brokers {
         let doing = "list topics";
-        let why = "controllers do not list topics; ask a broker";
-        return Err(Error::refused(doing, ErrorCode::UnsupportedEndpointType, Some(why)));
+        let reason = "controllers do not list topics; ask a broker";
+        return Err(Error::refused(doing, ErrorCode::UnsupportedEndpointType, Some(reason)));
     }
     let wanted = EndpointType::Controllers.code();
     let request = DescribeClusterRequest::default().with_endpoint_type(wanted);

@@ -132,8 +132,10 @@ pub(super) async fn impersonate(connection: &Connection) -> Result<(), Error> {
     let response = connection.call(&request).await?;
     let address = connection.address().clone();
     let is_denied = response.error_code == ErrorCode::ClusterAuthorizationFailed.code();
-    let why = is_denied.then_some("the principal of the connection is not in super.users");
-    Error::check(response.error_code, why, || format!("act as {} at {address}", user.principal))?;
+    let reason = is_denied.then_some("the principal of the connection is not in super.users");
+    Error::check(response.error_code, reason, || {
+        format!("act as {} at {address}", user.principal)
+    })?;
     if Impersonation::of(&response.unknown_tagged_fields).as_ref() == Some(user) {
         return Ok(());
     }

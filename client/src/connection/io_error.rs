@@ -6,8 +6,8 @@ use crate::tls;
 
 /// Returns the operating system's message without the number that `io::Error` adds.
 pub(super) fn describe(error: &io::Error) -> String {
-    if let Some(why) = tls::explain_error(error) {
-        return why;
+    if let Some(reason) = tls::explain_error(error) {
+        return reason;
     }
     match error.kind() {
         io::ErrorKind::UnexpectedEof => "the broker closed the connection".into(),

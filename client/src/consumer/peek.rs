@@ -94,8 +94,8 @@ impl Peek {
         let records = data.records.unwrap_or_default();
         if records.is_empty() && at.get() < data.high_watermark {
             let doing = format!("read offset {at} of {partition}");
-            let why = "a quota or the object store delays it";
-            return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(why)));
+            let reason = "a quota or the object store delays it";
+            return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(reason)));
         }
         Ok(BatchHeader::read(&records).ok())
     }

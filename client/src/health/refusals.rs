@@ -110,9 +110,9 @@ fn missing_topic(Refusal { error, colliding_topic, .. }: &Refusal) -> (String, S
         );
     }
     if !error.reason.is_empty() {
-        let why = display::phrase(error.reason.trim_end_matches('.'));
+        let reason = display::phrase(error.reason.trim_end_matches('.'));
         let remedy = "Remove that cause. The client's next request then creates the topic.";
-        return (format!("cannot use {topic}, which cannot be created: {why}"), remedy.into());
+        return (format!("cannot use {topic}, which cannot be created: {reason}"), remedy.into());
     }
     let remedy = format!(
         "Correct the name in the client, or run `sapwood topic create {}`. \

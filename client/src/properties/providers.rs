@@ -59,19 +59,19 @@ pub struct Variable<'a> {
 
 /// An invalid provider, or a variable that cannot be resolved.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{subject}: {why}. {remedy}")]
+#[error("{subject}: {reason}. {remedy}")]
 pub struct ProviderError {
     /// The key that configures the provider, or the variable.
     pub subject: String,
     /// The reason.
-    pub why: String,
+    pub reason: String,
     /// The remedy, as an instruction.
     pub remedy: String,
 }
 
 impl ProviderError {
-    fn new(subject: &str, why: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { subject: subject.into(), why: why.into(), remedy: remedy.into() }
+    fn new(subject: &str, reason: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { subject: subject.into(), reason: reason.into(), remedy: remedy.into() }
     }
 }
 
@@ -142,14 +142,14 @@ impl Provider {
                 })
             }
             _ => {
-                let why = match class {
+                let reason = match class {
                     Some(class) => format!("Sapwood cannot load the Java class {class}"),
                     None => format!("it is not set, but {LIST} lists \"{name}\""),
                 };
                 let remedy = format!(
                     "Set it to {PACKAGE}FileConfigProvider, or to DirectoryConfigProvider or EnvVarConfigProvider in the same package"
                 );
-                Err(ProviderError::new(&class_key, why, remedy))
+                Err(ProviderError::new(&class_key, reason, remedy))
             }
         }
     }
@@ -160,7 +160,7 @@ impl Provider {
         environment: impl Fn(&str) -> Option<String>,
     ) -> Result<String, ProviderError> {
         let Variable { provider, path, key, text, .. } = variable;
-        let failed = |why: String, remedy: &str| ProviderError::new(text, why, remedy);
+        let failed = |reason: String, remedy: &str| ProviderError::new(text, reason, remedy);
         let malformed = |form: &str| {
             let remedy = format!("Write ${{{provider}:{form}}}");
             failed("the variable has the wrong form for its provider".into(), &remedy)
@@ -211,8 +211,8 @@ impl AllowedPaths {
     /// followed.
     fn read(&self, variable: Variable<'_>, path: &Path) -> Result<Vec<u8>, ProviderError> {
         let unreadable = |error: io::Error| {
-            let why = format!("cannot read {}: {error}", path.display());
-            ProviderError::new(variable.text, why, "Use a file that this user can read")
+            let reason = format!("cannot read {}: {error}", path.display());
+            ProviderError::new(variable.text, reason, "Use a file that this user can read")
         };
         if self.0.is_empty() {
             return read_limited(path).map_err(unreadable);
@@ -221,8 +221,12 @@ impl AllowedPaths {
         if !self.0.iter().any(|allowed| real.starts_with(allowed)) {
             let real = real.display();
             let provider = variable.provider;
-            let why = format!("{real} is outside {LIST}.{provider}.param.allowed.paths");
-            return Err(ProviderError::new(variable.text, why, "Move the file, or allow its path"));
+            let reason = format!("{real} is outside {LIST}.{provider}.param.allowed.paths");
+            return Err(ProviderError::new(
+                variable.text,
+                reason,
+                "Move the file, or allow its path",
+            ));
         }
         read_limited(&real).map_err(unreadable)
     }

@@ -62,10 +62,10 @@ impl ReplayBatch {
         partition: &TopicPartition,
     ) -> impl Iterator<Item = FailedDeadLetter> {
         self.entries.iter().filter_map(|(offset, entry)| match entry {
-            Entry::Failed(why) => Some(FailedDeadLetter {
+            Entry::Failed(reason) => Some(FailedDeadLetter {
                 partition: partition.clone(),
                 offset: *offset,
-                why: why.clone(),
+                reason: reason.clone(),
             }),
             Entry::Job(_) | Entry::Foreign => None,
         })
@@ -172,9 +172,10 @@ impl<'a> Source<'a> {
         if !dead_letter.has_content() {
             match self.original(&dead_letter, target.id).await? {
                 Ok(original) => dead_letter.record = original,
-                Err(why) => {
-                    let why = format!("it has no content, and offset {offset} of {origin} {why}");
-                    return Ok(Entry::Failed(why));
+                Err(reason) => {
+                    let reason =
+                        format!("it has no content, and offset {offset} of {origin} {reason}");
+                    return Ok(Entry::Failed(reason));
                 }
             }
         }

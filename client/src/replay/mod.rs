@@ -90,7 +90,7 @@ pub struct FailedDeadLetter {
     /// Its offset there.
     pub offset: Offset,
     /// The reason.
-    pub why: String,
+    pub reason: String,
 }
 
 impl Replay {

@@ -94,11 +94,11 @@ async fn fetch(cluster: &Cluster, partition: &TopicPartition, at: Offset) -> Res
         if peek.fetched_bytes() > 0 || peek.throttle().is_zero() {
             return Ok(peek);
         }
-        let why = Some("a quota or the object store delays it");
+        let reason = Some("a quota or the object store delays it");
         Err(Error::refused(
             format!("read offset {at} of {partition}"),
             ErrorCode::OffsetNotAvailable,
-            why,
+            reason,
         ))
     };
     cluster.retrying(attempt).await

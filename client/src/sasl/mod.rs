@@ -75,8 +75,9 @@ pub(crate) async fn log_in(
     };
     let is_other = response.error_code == ErrorCode::UnsupportedSaslMechanism.code();
     Error::check(response.error_code, is_other.then(others).as_deref(), doing)?;
-    let refused =
-        |why: String| Error::refused(doing(), ErrorCode::SaslAuthenticationFailed, Some(&why));
+    let refused = |reason: String| {
+        Error::refused(doing(), ErrorCode::SaslAuthenticationFailed, Some(&reason))
+    };
     match login {
         Login::Plain(user) => {
             let token = format!("\0{}\0{}", user.name, user.password);
@@ -95,7 +96,7 @@ pub(crate) async fn log_in(
             Ok(send_token(connection, "\x01".into(), doing).await?.lifetime)
         }
         Login::Scram(hash, user) => {
-            let refused = |why: BadScram| refused(why.to_string());
+            let refused = |reason: BadScram| refused(reason.to_string());
             // The nonce must be unpredictable, even in a simulation.
             let nonce = Random::system().text();
             let mut client = scram::Client::new(*hash, user, nonce);

@@ -96,7 +96,7 @@ impl fmt::Display for InvalidValue {
             Self::NotBoolean => f.write_str("expected true or false"),
             Self::NotAChoice(choice) => write!(f, "expected {}", choice.advice),
             Self::UnknownClass => f.write_str("expected range, roundrobin or cooperative-sticky"),
-            Self::Unsupported(why) => f.write_str(why),
+            Self::Unsupported(reason) => f.write_str(reason),
         }
     }
 }

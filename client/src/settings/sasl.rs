@@ -28,22 +28,22 @@ impl Settings {
         if !protocol.starts_with("SASL_") {
             return Ok(None);
         }
-        let refused = |key, value: &str, why| InvalidSetting::Value {
+        let refused = |key, value: &str, reason| InvalidSetting::Value {
             key,
             value: value.into(),
-            cause: InvalidValue::Unsupported(why),
+            cause: InvalidValue::Unsupported(reason),
         };
         // Java's default is Kerberos.
         let mechanism = self.get("sasl.mechanism").unwrap_or("GSSAPI");
         let Some(mechanism) = Mechanism::from_name(mechanism) else {
-            let why = "expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
-            return Err(refused("sasl.mechanism", mechanism, why));
+            let reason = "expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
+            return Err(refused("sasl.mechanism", mechanism, reason));
         };
         let jaas = match self.get("sasl.jaas.config") {
             None => Jaas::default(),
             Some(line) => Jaas::parse(line).map_err(|_| {
-                let why = "expected org.apache.kafka.common.security.scram.ScramLoginModule (or plain.PlainLoginModule) required username=\"…\" password=\"…\";";
-                refused("sasl.jaas.config", "[hidden]", why)
+                let reason = "expected org.apache.kafka.common.security.scram.ScramLoginModule (or plain.PlainLoginModule) required username=\"…\" password=\"…\";";
+                refused("sasl.jaas.config", "[hidden]", reason)
             })?,
         };
         if mechanism == Mechanism::OauthBearer {
@@ -52,8 +52,8 @@ impl Settings {
         let user = self.get("sasl.username").or_else(|| jaas.get("username"));
         let password = self.get("sasl.password").or_else(|| jaas.get("password"));
         let (Some(user), Some(password)) = (user, password) else {
-            let why = "set sasl.username and sasl.password, or sasl.jaas.config";
-            return Err(refused("security.protocol", &protocol, why));
+            let reason = "set sasl.username and sasl.password, or sasl.jaas.config";
+            return Err(refused("security.protocol", &protocol, reason));
         };
         let is_token = jaas.get("tokenauth") == Some("true");
         let user = User { name: user.into(), password: password.into(), is_token };

@@ -97,7 +97,7 @@ impl Settings {
 }
 
 impl From<BadStore> for InvalidSetting {
-    fn from(BadStore { origin, why }: BadStore) -> Self {
-        Self::File { path: origin, cause: why.to_string() }
+    fn from(BadStore { origin, reason }: BadStore) -> Self {
+        Self::File { path: origin, cause: reason.to_string() }
     }
 }

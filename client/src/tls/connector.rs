@@ -146,7 +146,7 @@ fn explained(error: &Error) -> String {
         Error::AlertReceived(AlertDescription::UnknownCA) => {
             "the peer does not trust the certificate that it received".into()
         }
-        Error::General(why) => why.clone(),
+        Error::General(reason) => reason.clone(),
         other => other.to_string(),
     }
 }

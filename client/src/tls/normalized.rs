@@ -79,9 +79,9 @@ pub(super) fn verify_chain(
 /// Returns the normalized copies of the certificates that may be part of a chain.
 fn of_issuers(sent: &[CertificateDer<'_>]) -> Result<Vec<CertificateDer<'static>>, Error> {
     if sent.len() > ISSUERS_MAX {
-        let why =
+        let reason =
             format!("the peer sent {} issuers; at most {ISSUERS_MAX} are allowed", sent.len());
-        return Err(Error::General(why));
+        return Err(Error::General(reason));
     }
     let mut issuers: Vec<Original<'_>> = Vec::new();
     for issuer in sent.iter().filter_map(|der| Original::parse(der)) {

@@ -15,12 +15,12 @@ use super::pem;
 
 /// An unusable store.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{origin}: {why}")]
+#[error("{origin}: {reason}")]
 pub struct BadStore {
     /// The path, or a description of the source.
     pub origin: String,
     /// The reason.
-    pub why: Unreadable,
+    pub reason: Unreadable,
 }
 
 /// The reason why certificates or a key cannot be loaded.
@@ -114,7 +114,7 @@ impl Store {
         let Some(origin) = file.filter(|path| !path.is_empty()) else { return Ok(None) };
         let failed = |error: std::io::Error| BadStore {
             origin: origin.into(),
-            why: Unreadable::File(error.to_string()),
+            reason: Unreadable::File(error.to_string()),
         };
         Ok(Some(Self { origin: origin.into(), bytes: fs::read(origin).map_err(failed)? }))
     }
@@ -130,7 +130,7 @@ impl Store {
             Format::Jks => jks::open(&self.bytes, passwords.store).map(Jks::trusted),
             Format::Pkcs12 => self.archive(passwords).map(|archive| trusted_in(&archive)),
         };
-        let found: Vec<_> = found.map_err(|why| self.refused(why))?;
+        let found: Vec<_> = found.map_err(|reason| self.refused(reason))?;
         match self.format() {
             _ if !found.is_empty() => Ok(found),
             Format::Pkcs12 => Err(self.refused(Unreadable::NothingTrusted)),
@@ -150,13 +150,13 @@ impl Store {
                 let origin = key.unwrap_or(self);
                 let key =
                     pem::private_key(&String::from_utf8_lossy(&origin.bytes), passwords.key());
-                let key = key.map_err(|why| origin.refused(why))?;
-                (key, pem::certificates(text).map_err(|why| self.refused(why))?)
+                let key = key.map_err(|reason| origin.refused(reason))?;
+                (key, pem::certificates(text).map_err(|reason| self.refused(reason))?)
             }
             Format::Jks => jks::open(&self.bytes, passwords.store)
                 .and_then(|store| store.identity(passwords.key()))
-                .map_err(|why| self.refused(why))?,
-            Format::Pkcs12 => self.chain(passwords).map_err(|why| self.refused(why))?,
+                .map_err(|reason| self.refused(reason))?,
+            Format::Pkcs12 => self.chain(passwords).map_err(|reason| self.refused(reason))?,
         };
         let key = key.ok_or_else(|| self.refused(Unreadable::NoKey))?;
         let leaf = chain.first().ok_or_else(|| self.refused(Unreadable::NoCertificate))?;
@@ -191,8 +191,8 @@ impl Store {
         Ok((Some(key), chain.collect()))
     }
 
-    fn refused(&self, why: Unreadable) -> BadStore {
-        BadStore { origin: self.origin.clone(), why }
+    fn refused(&self, reason: Unreadable) -> BadStore {
+        BadStore { origin: self.origin.clone(), reason }
     }
 }
 

@@ -49,7 +49,7 @@ impl Trust {
     /// Trusts these certificates, or else those of the system. Skips unreadable ones, as other
     /// programs do, and fails if none is left.
     pub fn new(certificates: Option<Vec<CertificateDer<'static>>>) -> Result<Self, Error> {
-        let why = match certificates {
+        let reason = match certificates {
             Some(_) => "no trusted certificate is readable; check ssl.truststore.location",
             None => "the system has no trusted authorities; set ssl.truststore.location",
         };
@@ -59,7 +59,7 @@ impl Trust {
         let mut authorities = RootCertStore::empty();
         all.add_parsable_certificates(certificates.iter().cloned());
         if all.is_empty() {
-            return Err(Error::General(why.into()));
+            return Err(Error::General(reason.into()));
         }
         authorities.add_parsable_certificates(
             certificates.iter().filter(|certificate| may_sign(certificate)).cloned(),

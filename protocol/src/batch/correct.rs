@@ -83,10 +83,10 @@ fn rebuild(
     for record in records.with_headers_max(REBUILT_HEADERS_MAX + 1) {
         let record = record.map_err(|error| invalid(error.to_string()))?;
         if record.headers.len() > REBUILT_HEADERS_MAX {
-            let why = format!(
+            let reason = format!(
                 "a batch with wrong offsets has a record with over {REBUILT_HEADERS_MAX} headers"
             );
-            return Err(rejected(ErrorCode::MessageTooLarge, why));
+            return Err(rejected(ErrorCode::MessageTooLarge, reason));
         }
         let key = record.key.as_deref();
         let value = record.value.as_deref();

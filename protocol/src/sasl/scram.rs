@@ -226,8 +226,8 @@ impl<'a> Client<'a> {
     /// Returns the second message, in response to the server's challenge.
     pub fn prove(&mut self, challenge: &[u8]) -> Result<String, BadScram> {
         let message = Message::parse(challenge).ok_or(BadScram::Malformed)?;
-        if let Some(why) = message.get('e') {
-            return Err(BadScram::Reported(why.into()));
+        if let Some(reason) = message.get('e') {
+            return Err(BadScram::Reported(reason.into()));
         }
         let nonce = message.get('r').filter(|nonce| nonce.starts_with(&self.nonce));
         let iterations = message.get('i').and_then(|count| count.parse::<NonZeroU32>().ok());
@@ -249,8 +249,8 @@ impl<'a> Client<'a> {
     /// Checks that the server knows the password too.
     pub fn check(&self, last: &[u8]) -> Result<(), BadScram> {
         let message = Message::parse(last).ok_or(BadScram::Malformed)?;
-        if let Some(why) = message.get('e') {
-            return Err(BadScram::Reported(why.into()));
+        if let Some(reason) = message.get('e') {
+            return Err(BadScram::Reported(reason.into()));
         }
         let signature = message.bytes('v').ok_or(BadScram::Malformed)?;
         constant_time::verify_slices_are_equal(&signature, &self.signature)

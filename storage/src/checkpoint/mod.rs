@@ -41,13 +41,13 @@ pub enum ReadError {
     },
     /// The content is invalid. The caller reports it. Unless the file is `partition.metadata`, it
     /// can be treated as missing.
-    #[error("{path}: {why}", path = path.display())]
+    #[error("{path}: {reason}", path = path.display())]
     Malformed {
         /// The file.
         path: PathBuf,
         /// The reason.
         #[source]
-        why: Malformed,
+        reason: Malformed,
     },
 }
 

@@ -62,7 +62,7 @@ impl Checkpoint {
             Ok(content) => content.unwrap_or_default(),
             Err(error) => return Err(ReadError::Io { path, error }),
         };
-        parse(&content).map_err(|why| ReadError::Malformed { path, why })
+        parse(&content).map_err(|reason| ReadError::Malformed { path, reason })
     }
 
     /// Replaces the file durably.

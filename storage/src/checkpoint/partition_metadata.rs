@@ -30,7 +30,7 @@ pub fn read(disk: &AnyDisk, partition_dir: &Path) -> Result<Option<TopicId>, Rea
         Ok(None) => Ok(None),
         Ok(Some(content)) => match parse(&content) {
             Ok(id) => Ok(Some(id)),
-            Err(why) => Err(ReadError::Malformed { path, why }),
+            Err(reason) => Err(ReadError::Malformed { path, reason }),
         },
         Err(error) => Err(ReadError::Io { path, error }),
     }

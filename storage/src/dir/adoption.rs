@@ -63,7 +63,7 @@ impl KafkaDir {
     /// [`OpenError`].
     pub fn read(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Option<Self>, OpenError> {
         let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
-        let refused = |why| OpenError::Identity { path: path.into(), why };
+        let refused = |reason| OpenError::Identity { path: path.into(), reason };
         let entries = if_exists(disk.list(path)).map_err(failed("list the directory"))?;
         let entries = entries.unwrap_or_default();
         foreign::refuse_unidentified(path, &entries)?;

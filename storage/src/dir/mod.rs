@@ -160,13 +160,13 @@ pub enum OpenError {
         path: PathBuf,
     },
     /// The dir belongs to another node or cluster, or its identity is damaged.
-    #[error("log dir {path}: {why}", path = path.display())]
+    #[error("log dir {path}: {reason}", path = path.display())]
     Identity {
         /// The log dir.
         path: PathBuf,
         /// The problem with its identity.
         #[source]
-        why: IdentityError,
+        reason: IdentityError,
     },
     /// A later release wrote the checkpoints. If they were ignored, deleted records would reappear.
     #[error("{0}: it was written by a later release of Sapwood; upgrade to read it")]
@@ -211,7 +211,7 @@ impl LogDir {
     pub fn join(&mut self, cluster_id: &ClusterId) -> Result<(), OpenError> {
         let path = &self.path;
         let joined = self.identity.join(cluster_id);
-        let joined = joined.map_err(|why| OpenError::Identity { path: path.clone(), why })?;
+        let joined = joined.map_err(|reason| OpenError::Identity { path: path.clone(), reason })?;
         if joined != self.identity {
             write_identity(&self.disk, path, &joined)?;
             self.identity = joined;
@@ -371,7 +371,7 @@ impl RetireReason {
 /// yet.
 fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {
     let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
-    let refused = |why| OpenError::Identity { path: path.into(), why };
+    let refused = |reason| OpenError::Identity { path: path.into(), reason };
     let found = Identity::read(disk, path).map_err(failed("read meta.properties"))?;
     let found = found.transpose().map_err(refused)?;
     let entries = disk.list(path).map_err(failed("list the directory"))?;
@@ -404,11 +404,11 @@ fn write_identity(disk: &AnyDisk, path: &Path, identity: &Identity) -> Result<()
 fn refuse_later_checkpoints(disk: &AnyDisk, path: &Path) -> Result<(), OpenError> {
     for checkpoint in Checkpoint::ALL {
         match checkpoint.read(disk, path) {
-            Err(ReadError::Malformed { path, why: Malformed::Version { found } })
+            Err(ReadError::Malformed { path, reason: Malformed::Version { found } })
                 if lines::is_later(&found) =>
             {
-                let why = Malformed::Version { found };
-                return Err(OpenError::Newer(ReadError::Malformed { path, why }));
+                let reason = Malformed::Version { found };
+                return Err(OpenError::Newer(ReadError::Malformed { path, reason }));
             }
             _ => {}
         }

@@ -271,7 +271,7 @@ impl Contents {
             let len = disk
                 .open(&name, OpenMode::Read)
                 .and_then(|opened| opened.read_at(&mut buffer, 0))
-                .map_err(|why| io::Error::other(format!("{}: {why}", name.display())))?;
+                .map_err(|reason| io::Error::other(format!("{}: {reason}", name.display())))?;
             // Journal files are preallocated, so a short one was damaged after it was written.
             if len == file_bytes {
                 complete_files.push(file);

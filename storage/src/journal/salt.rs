@@ -48,8 +48,8 @@ pub(super) fn recover(dir: &LogDir) -> Result<Option<u64>, OpenError> {
         && !agrees_with_marker
         && !dir.last_shutdown().is_clean()
     {
-        let why = IdentityError::Journal { salt };
-        return Err(OpenError::Identity { path: path.into(), why });
+        let reason = IdentityError::Journal { salt };
+        return Err(OpenError::Identity { path: path.into(), reason });
     }
     if stored.is_none() {
         assert!(

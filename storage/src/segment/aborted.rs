@@ -232,8 +232,8 @@ impl Segment {
         let content = read_if_exists(self.disk(), &self.path(FileKind::TransactionIndex))?;
         let content = content.unwrap_or_default();
         if !TxnChecksum::read(self)?.matches(&content) {
-            let why = format!("the transaction index of segment {} is damaged", self.base);
-            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+            let reason = format!("the transaction index of segment {} is damaged", self.base);
+            return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         Ok(content)
     }

@@ -93,8 +93,8 @@ fn handling(language: &str, directives: &[&str]) -> Result<(Handling, Vec<String
         Handling::RunsSlowly(how.to_owned())
     } else if let Some(name) = argument_of("step:") {
         Handling::Step(name.to_owned())
-    } else if let Some(why) = argument_of("not run:") {
-        Handling::NotRun(why.to_owned())
+    } else if let Some(reason) = argument_of("not run:") {
+        Handling::NotRun(reason.to_owned())
     } else {
         match language {
             "sh" => Handling::Runs("shell".into()),

@@ -69,7 +69,7 @@ pub enum Event {
         /// The record.
         record_id: RecordId,
         /// The error.
-        why: String,
+        reason: String,
     },
     /// A reader received a record.
     Read {

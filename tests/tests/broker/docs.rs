@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 #[test]
 fn examples_that_are_not_run_give_a_reason() {
     for example in examples() {
-        if let Handling::NotRun(why) = &example.handling {
-            assert!(why.len() > 10, "{}: {why:?} is not a reason", example.place);
+        if let Handling::NotRun(reason) = &example.handling {
+            assert!(reason.len() > 10, "{}: {reason:?} is not a reason", example.place);
         }
     }
 }

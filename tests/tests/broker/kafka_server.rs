@@ -66,7 +66,7 @@ fn a_daemon_serves_and_is_found_by_the_stop_script() {
         (stop(dir.path(), &node).0 == Some(1)).then_some(())
     });
     ended.unwrap_or_else(|timeout| panic!("{timeout}\n{}", printed()));
-    assert!(printed().contains("\"why\":\"SIGTERM\""), "{}", printed());
+    assert!(printed().contains("\"reason\":\"SIGTERM\""), "{}", printed());
 }
 
 #[test]

@@ -190,7 +190,7 @@ fn a_list_config_has_a_maximum_length() {
     assert_eq!(append(0..4000).error_code, 0);
     let refused = append(4000..8000);
     assert_eq!(refused.error_code, ErrorCode::InvalidConfig.code(), "{refused:?}");
-    assert!(refused.error_message.is_some_and(|why| why.contains("the maximum is 32767")));
+    assert!(refused.error_message.is_some_and(|reason| reason.contains("the maximum is 32767")));
 }
 
 /// Previously, clients could write to `__share_group_state`, and add any internal topic to a

@@ -36,7 +36,7 @@ fn send(child: &Child, signal: &str) {
 fn assert_stops_for(mut child: Child, signal: &str) {
     send(&child, signal);
     let status = child.wait(LIMIT).expect("the broker exits");
-    let is_logged = child.output().contains(&format!("\"why\":\"SIG{signal}\""));
+    let is_logged = child.output().contains(&format!("\"reason\":\"SIG{signal}\""));
     assert!(status.success() && is_logged, "{signal}: {status}\n{}", child.output_tail());
 }
 

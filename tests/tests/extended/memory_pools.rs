@@ -423,8 +423,8 @@ async fn descriptions_that_cost_more_than_the_budget_are_refused_unless_they_are
     assert_eq!(describe(2000).iter().filter(|result| result.error_code == 0).count(), 2000);
     let refused = describe(3000);
     assert_eq!((refused.len(), refused[0].error_code), (1, ErrorCode::PolicyViolation.code()));
-    let why = refused[0].error_message.as_deref();
-    assert!(why.is_some_and(|why| why.contains("client.memory.max.bytes")), "{why:?}");
+    let reason = refused[0].error_message.as_deref();
+    assert!(reason.is_some_and(|reason| reason.contains("client.memory.max.bytes")), "{reason:?}");
 
     let groups: Vec<_> = (0..6000).map(|number| Resource::Group(format!("g{number}"))).collect();
     let client = TestClient::to(it.broker.address());

@@ -127,7 +127,8 @@ fn violated_guarantees(
 
     let mut violations = Vec::new();
     for (role, topic, client) in clients {
-        let history = client.finish().unwrap_or_else(|why| panic!("{extent:?}, {filter:?}: {why}"));
+        let history =
+            client.finish().unwrap_or_else(|reason| panic!("{extent:?}, {filter:?}: {reason}"));
         let pause = history.longest_pause(from_ms, to_ms);
         let lost = lost_lines(&lab, role, topic, &history);
         let report = format!(
@@ -301,7 +302,7 @@ fn kafka_is_measured_under_the_same_network_partitions() {
                         history.library
                     )
                 }
-                Err(why) => format!("{role:?} {topic}: {why}"),
+                Err(reason) => format!("{role:?} {topic}: {reason}"),
             };
             println!("Kafka, {extent:?}, {filter:?}: {outcome}");
         }

@@ -98,9 +98,9 @@ fn bitnami_default(
     if is_in_use(translation) {
         return Some(value.into());
     }
-    let why =
+    let reason =
         "it is not set, and the settings mix conventions of images whose defaults for it differ";
-    translation.problems.push(Problem::error(variable, why, format!("Set {variable}")));
+    translation.problems.push(Problem::error(variable, reason, format!("Set {variable}")));
     None
 }
 
@@ -119,10 +119,10 @@ fn secret(translation: &mut Translation<'_>, variable: &str) -> Option<String> {
 pub(super) fn defaults(translation: &mut Translation<'_>) {
     for (variable, replacement) in COMMANDS {
         if translation.variable(variable).is_some() {
-            let why = "Sapwood does not run commands or read flags from variables";
+            let reason = "Sapwood does not run commands or read flags from variables";
             translation.problems.push(Problem::error(
                 variable,
-                why,
+                reason,
                 format!("Set {replacement} instead"),
             ));
         }
@@ -130,10 +130,10 @@ pub(super) fn defaults(translation: &mut Translation<'_>) {
     for variable in NOT_FROM_FILES {
         let in_file = format!("{variable}_FILE");
         if translation.variable(&in_file).is_some() {
-            let why = "Sapwood does not read this variable from a file";
+            let reason = "Sapwood does not read this variable from a file";
             translation.problems.push(Problem::error(
                 in_file,
-                why,
+                reason,
                 format!("Set {variable} instead"),
             ));
         }
@@ -223,11 +223,11 @@ fn client_auth(
             set_unless_contradicted(translation, &key, &value, &variable);
         }
         if is_ignored && protocol.uses_tls() && translation.get(&key).is_none() {
-            let why =
+            let reason =
                 format!("it does not apply to the SASL_SSL listener {name}, as in Bitnami's image");
             translation.warn(Problem::error(
                 VARIABLE,
-                why,
+                reason,
                 format!("Set {variable} to required or none"),
             ));
         }
@@ -252,8 +252,8 @@ fn set_unless_contradicted(
         |name: &&str| !name.starts_with(BITNAMI_PREFIX) && !name.starts_with(SAPWOOD_PREFIX);
     let other = translation.variable_of(key).filter(is_foreign);
     if let Some(other) = other.filter(|_| translation.get(key) != Some(value.trim())) {
-        let why = format!("{other} and {variable} give it different values");
-        translation.problems.push(Problem::error(key, why, "Remove one of them"));
+        let reason = format!("{other} and {variable} give it different values");
+        translation.problems.push(Problem::error(key, reason, "Remove one of them"));
     }
     translation.set_default(key, value, Origin::Environment(variable.into()));
 }
@@ -272,9 +272,9 @@ fn check_listener_variables(translation: &mut Translation<'_>) {
         let rest = variable.trim_end_matches("_FILE").strip_prefix("KAFKA_TLS_");
         let Some(name) = rest.and_then(|rest| rest.strip_suffix("_CLIENT_AUTH")) else { continue };
         if !known.iter().any(|one| one.as_str() == name) {
-            let why = format!("there is no listener {name}");
+            let reason = format!("there is no listener {name}");
             let remedy = "Use the name of a listener, in upper case";
-            translation.problems.push(Problem::error(variable, why, remedy));
+            translation.problems.push(Problem::error(variable, reason, remedy));
         }
     }
 }
@@ -283,9 +283,9 @@ fn certificates(translation: &mut Translation<'_>) {
     let format = secret(translation, "KAFKA_TLS_TYPE").unwrap_or("JKS".into());
     let is_pem = format.eq_ignore_ascii_case("PEM");
     if !is_pem && !format.eq_ignore_ascii_case("JKS") {
-        let why = "Bitnami's image has no such format";
+        let reason = "Bitnami's image has no such format";
         let what = format!("KAFKA_TLS_TYPE={format}");
-        translation.problems.push(Problem::error(what, why, "Set it to JKS or PEM"));
+        translation.problems.push(Problem::error(what, reason, "Set it to JKS or PEM"));
     }
     let kind = if is_pem { "pem" } else { "jks" };
     if let Some(path) = secret(translation, "KAFKA_TLS_TRUSTSTORE_FILE") {
@@ -383,9 +383,9 @@ fn clients(translation: &mut Translation<'_>, has_configured_users: bool) -> Vec
     let names = split(names.as_deref().unwrap_or("user"));
     let passwords = split(&passwords);
     if names.len() != passwords.len() {
-        let why = format!("it has {} passwords for {} users", passwords.len(), names.len());
+        let reason = format!("it has {} passwords for {} users", passwords.len(), names.len());
         let remedy = "Give one password for each user in KAFKA_CLIENT_USERS";
-        translation.problems.push(Problem::error("KAFKA_CLIENT_PASSWORDS", why, remedy));
+        translation.problems.push(Problem::error("KAFKA_CLIENT_PASSWORDS", reason, remedy));
     }
     names.into_iter().zip(passwords).collect()
 }
@@ -413,10 +413,10 @@ fn default_password(
         return None;
     }
     let password = bitnami_default(translation, variable, DEFAULT_PASSWORD)?;
-    let why = "it is not set, so the published default of Bitnami's image applies";
+    let reason = "it is not set, so the published default of Bitnami's image applies";
     translation.warn(Problem::error(
         variable,
-        why,
+        reason,
         "Set it before anyone else can reach this broker",
     ));
     Some(password)

@@ -39,22 +39,22 @@ pub(super) fn choose(translation: &mut Translation<'_>, default: &Path) {
     let what = format!("the data is in {dirs}");
     match (named, volume) {
         (None, Some(volume)) if !has_data(volume) && has_data(default) => {
-            let why = format!(
+            let reason = format!(
                 "the volume {dirs} is empty, but {} has the data of an earlier start",
                 default.display()
             );
             translation.problems.push(Problem::error(
                 "log.dirs is not set",
-                why,
+                reason,
                 "Set KAFKA_LOG_DIRS to one of them",
             ));
         }
         (Some(_), Some(volume)) if !dirs.split(',').any(|dir| is_mounted(dir.trim().as_ref())) => {
-            let why = format!(
+            let reason = format!(
                 "it is lost with the container, while the volume {} stays unused",
                 volume.display()
             );
-            let problem = Problem::error(what, why, "Set KAFKA_LOG_DIRS to the volume");
+            let problem = Problem::error(what, reason, "Set KAFKA_LOG_DIRS to the volume");
             let severity = if has_data(volume) { Severity::Error } else { Severity::Warning };
             translation.problems.push(problem.with_severity(severity));
         }
@@ -62,9 +62,9 @@ pub(super) fn choose(translation: &mut Translation<'_>, default: &Path) {
             if named.is_none() {
                 translation.set_default("log.dirs", &dirs, Origin::Image);
             }
-            let why = "only a volume there keeps it when the container is removed";
+            let reason = "only a volume there keeps it when the container is removed";
             translation.problems.push(
-                Problem::error(what, why, "No action is needed").with_severity(Severity::Info),
+                Problem::error(what, reason, "No action is needed").with_severity(Severity::Info),
             );
         }
     }

@@ -38,8 +38,8 @@ pub(super) fn read(translation: &mut Translation<'_>) -> bool {
         bitnami::check_foreign_jaas_file(translation, &path);
     }
     let Some(text) = translation.read(&path, variable) else { return true };
-    let refuse = |why: String, remedy| {
-        Problem::error(format!("the JAAS file {}", path.display()), why, remedy)
+    let refuse = |reason: String, remedy| {
+        Problem::error(format!("the JAAS file {}", path.display()), reason, remedy)
     };
     let Some(sections) = parse(&text) else {
         let example = "Example: KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_ada=\"a password\"; };";
@@ -53,16 +53,16 @@ pub(super) fn read(translation: &mut Translation<'_>) -> bool {
             let module = &entry.module;
             let Some((_, mechanisms)) = MODULES.iter().find(|(class, _)| module.ends_with(class))
             else {
-                let why = format!("Sapwood cannot load the Java class {module}");
-                translation.problems.push(refuse(why, "Use one of Kafka's own login modules"));
+                let reason = format!("Sapwood cannot load the Java class {module}");
+                translation.problems.push(refuse(reason, "Use one of Kafka's own login modules"));
                 continue;
             };
             let line = match expanded(translation, entry) {
                 Ok(entry) => entry.to_line(),
                 Err(property) => {
-                    let why = format!("the placeholder ${{{property}}} has no value");
+                    let reason = format!("the placeholder ${{{property}}} has no value");
                     let remedy = "Add -DNAME=VALUE to KAFKA_OPTS, without quotation marks, or write the value in the file";
-                    translation.problems.push(refuse(why, remedy));
+                    translation.problems.push(refuse(reason, remedy));
                     continue;
                 }
             };

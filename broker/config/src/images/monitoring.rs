@@ -51,12 +51,13 @@ fn replace_agent(translation: &mut Translation<'_>, option: &str, variable: &str
         return;
     }
     if translation.get(KEY).is_some() {
-        let why = format!("{KEY} is set, so port {} is not served", address.port);
-        translation.warn(Problem::error(what, why, format!("Remove the agent, or {KEY}")));
+        let reason = format!("{KEY} is set, so port {} is not served", address.port);
+        translation.warn(Problem::error(what, reason, format!("Remove the agent, or {KEY}")));
     } else if may_be_protected(translation, file) {
-        let why = format!("port {} is not served: {file} may require a login or TLS", address.port);
+        let reason =
+            format!("port {} is not served: {file} may require a login or TLS", address.port);
         let remedy = format!("Use http.listener, or set {KEY}={address} to serve it without them");
-        translation.warn(Problem::error(what, why, remedy));
+        translation.warn(Problem::error(what, reason, remedy));
     } else {
         translation.set_default(KEY, address.to_string(), Origin::Environment(variable.into()));
     }

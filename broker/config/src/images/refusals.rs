@@ -63,8 +63,8 @@ pub(crate) fn conflict(
     let is_kafkas =
         matches!(&new.origin, Origin::Environment(name) if name.starts_with(KAFKA_PREFIX));
     (is_ambiguous && is_kafkas && old.text.trim() != new.text.trim()).then(|| {
-        let why = format!("{} and {} give it different values", old.origin, new.origin);
-        Problem::error(key, why, "Remove one of them")
+        let reason = format!("{} and {} give it different values", old.origin, new.origin);
+        Problem::error(key, reason, "Remove one of them")
     })
 }
 
@@ -91,9 +91,9 @@ pub(super) fn check_ignored_by_bitnami(translation: &mut Translation<'_>) {
         let variable =
             translation.variable_of(key).filter(|name| !name.starts_with(BITNAMI_PREFIX))?;
         let own = format!("{BITNAMI_PREFIX}{}", variable.strip_prefix(KAFKA_PREFIX)?);
-        let why = "Bitnami's image ignores it, and would admit other clients";
+        let reason = "Bitnami's image ignores it, and would admit other clients";
         let remedy = format!("Remove it, or rename it to {own}");
-        translation.variable(&own).is_none().then(|| Problem::error(variable, why, remedy))
+        translation.variable(&own).is_none().then(|| Problem::error(variable, reason, remedy))
     };
     let problems: Vec<Problem> =
         translation.settings.keys().filter(is_for_access).filter_map(ignored).collect();
@@ -115,8 +115,8 @@ pub(super) fn check_mounted_files(translation: &mut Translation<'_>) {
     let Some(first) = files.next() else { return };
     for other in files.filter(|other| std::fs::read(other).ok() != std::fs::read(&first).ok()) {
         let what = format!("{} and {} differ", first.display(), other.display());
-        let why = "the broker reads only one configuration file";
-        translation.problems.push(Problem::error(what, why, "Mount only one of them"));
+        let reason = "the broker reads only one configuration file";
+        translation.problems.push(Problem::error(what, reason, "Mount only one of them"));
     }
 }
 
@@ -144,11 +144,11 @@ fn check_option_files(translation: &mut Translation<'_>) {
     }
     for (option, variable) in java_options::names(translation) {
         if option.starts_with('@') || option == "-XX:VMOptionsFile" {
-            let why = "Sapwood does not read that file, whose options may affect authentication";
+            let reason = "Sapwood does not read that file, whose options may affect authentication";
             let remedy = format!("Write its options in {variable} instead");
             translation.problems.push(Problem::error(
                 format!("{option} in {variable}"),
-                why,
+                reason,
                 remedy,
             ));
         }
@@ -177,7 +177,11 @@ fn check_tls_properties(translation: &mut Translation<'_>) {
             }
             _ => continue,
         };
-        let why = "Sapwood has no JVM, so its TLS listeners would ignore this option";
-        translation.problems.push(Problem::error(format!("{option} in {variable}"), why, remedy));
+        let reason = "Sapwood has no JVM, so its TLS listeners would ignore this option";
+        translation.problems.push(Problem::error(
+            format!("{option} in {variable}"),
+            reason,
+            remedy,
+        ));
     }
 }

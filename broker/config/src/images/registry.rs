@@ -107,7 +107,7 @@ impl<'a> Variables<'a> {
     fn refusals(&self) -> Vec<Problem> {
         let has_login = self.get("AUTHENTICATION_METHOD").is_none_or(|method| method != "NONE");
         let refusal = |(name, value): (&&str, &&str)| {
-            let (why, remedy) = match *name {
+            let (reason, remedy) = match *name {
                 _ if value.is_empty() => return None,
                 "KAFKASTORE_TOPIC" if *value != "_schemas" => (
                     "Sapwood keeps its schemas in the topic _schemas",
@@ -125,7 +125,7 @@ impl<'a> Variables<'a> {
                 ),
                 _ => return None,
             };
-            Some(problem(name, why, remedy))
+            Some(problem(name, reason, remedy))
         };
         self.0.iter().filter_map(refusal).collect()
     }
@@ -135,8 +135,9 @@ impl<'a> Variables<'a> {
             let address = url.strip_prefix("http://").ok_or_else(|| {
                 problem("LISTENERS", format!("{url} is not plain HTTP"), USE_BROKERS)
             })?;
-            HostPort::parse(address.trim_end_matches('/'))
-                .map_err(|why| problem("LISTENERS", why, "Use a URL such as http://0.0.0.0:8081"))
+            HostPort::parse(address.trim_end_matches('/')).map_err(|reason| {
+                problem("LISTENERS", reason, "Use a URL such as http://0.0.0.0:8081")
+            })
         };
         let urls = self.get("LISTENERS").filter(|urls| list(urls).next().is_some());
         list(urls.unwrap_or("http://0.0.0.0:8081")).map(parse).collect()
@@ -202,6 +203,6 @@ fn list(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
-fn problem(name: &str, why: impl Into<String>, remedy: impl Into<String>) -> Problem {
-    Problem::error(format!("{PREFIX}{name}"), why, remedy)
+fn problem(name: &str, reason: impl Into<String>, remedy: impl Into<String>) -> Problem {
+    Problem::error(format!("{PREFIX}{name}"), reason, remedy)
 }

@@ -44,9 +44,9 @@ pub(crate) async fn admit(
 
 /// Returns the page for a tenant without headroom.
 pub(super) fn refusal() -> PageError {
-    let why = "Your pages, searches, live views and downloads take your share of client.memory.max.bytes. \
+    let reason = "Your pages, searches, live views and downloads take your share of client.memory.max.bytes. \
                Close one, or try again later.";
-    PageError(StatusCode::TOO_MANY_REQUESTS, why.into())
+    PageError(StatusCode::TOO_MANY_REQUESTS, reason.into())
 }
 
 /// Makes a response hold a reservation until it is sent. Returns `None` if the tenant has no

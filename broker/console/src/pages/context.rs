@@ -48,8 +48,8 @@ impl FromRequestParts<Console> for PageContext {
         let Some((broker, user)) =
             console.broker().zip(parts.extensions.get::<Impersonation>().cloned())
         else {
-            let why = "The broker is starting. The overview shows what it is waiting for.";
-            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why.into()));
+            let reason = "The broker is starting. The overview shows what it is waiting for.";
+            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, reason.into()));
         };
         let allowance = Allowance::of(broker, &user);
         let mode = Mode::of(console, broker);
@@ -71,8 +71,8 @@ impl PageContext {
         let cluster_query = ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
             let cause = if self.is_reader { String::new() } else { sentence(&error) };
             // The failure is the broker's own, whatever its error code says.
-            let why = format!("The console cannot use the inter-broker listener. {cause}");
-            PageError(StatusCode::SERVICE_UNAVAILABLE, why)
+            let reason = format!("The console cannot use the inter-broker listener. {cause}");
+            PageError(StatusCode::SERVICE_UNAVAILABLE, reason)
         })?;
         Ok(if self.is_reader { cluster_query.into_redacted() } else { cluster_query })
     }
@@ -124,7 +124,7 @@ impl From<client::Error> for PageError {
 
 impl IntoResponse for PageError {
     fn into_response(self) -> Response {
-        let Self(status, why) = self;
+        let Self(status, reason) = self;
         let title = match status {
             StatusCode::NOT_FOUND => "Not found",
             StatusCode::FORBIDDEN => "Not allowed",
@@ -135,7 +135,7 @@ impl IntoResponse for PageError {
         };
         let content = html! {
             h1 { (title) }
-            p { (why) }
+            p { (reason) }
             p { a href="/" { "Go to the overview" } }
         };
         (status, layout(title, "", &content)).into_response()

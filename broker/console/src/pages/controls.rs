@@ -26,8 +26,8 @@ impl PageContext {
         let lacking =
             needs.filter(|(operation, resource, name)| !self.may(*operation, *resource, name));
         html! {
-            @if let Mode::ReadOnly(why) = self.mode {
-                p.quiet { (why) }
+            @if let Mode::ReadOnly(reason) = self.mode {
+                p.quiet { (reason) }
             } @else if let Some((operation, resource, name)) = lacking {
                 p.quiet { (self.user.principal) " needs the permission " (operation) " on " (resource) " " code { (name) } " for this." }
             } @else {

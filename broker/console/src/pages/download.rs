@@ -68,8 +68,8 @@ pub(super) async fn stream(
     let search = record_query::search(&context.fields, context.broker.date())?;
     let extents = Extents::list(&cluster_query, &topic, &context.fields).await?;
     if extents.has_gaps {
-        let why = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));
-        return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
+        let reason = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));
+        return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, reason));
     }
     // The format has no place for a warning, so the name of the file carries it.
     let suffix =

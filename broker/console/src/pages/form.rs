@@ -61,13 +61,13 @@ impl FromRequest<Console> for Form {
         let reservation = context.allowance.try_reserve(2 * bytes).ok_or_else(refusal)?;
         let body = timeout(BODY_WAIT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await;
         let Ok(Ok(body)) = body else {
-            let why = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
-            return Err(PageError(StatusCode::PAYLOAD_TOO_LARGE, why));
+            let reason = format!("The form is incomplete, or larger than {BODY_BYTES_MAX} bytes.");
+            return Err(PageError(StatusCode::PAYLOAD_TOO_LARGE, reason));
         };
         let fields = Fields::parse(&body);
         let user = &context.user;
         let refused = match context.mode {
-            Mode::ReadOnly(why) | Mode::Closed(why) => Some(why),
+            Mode::ReadOnly(reason) | Mode::Closed(reason) => Some(reason),
             _ if is_cross_site(&parts.headers) => Some("The form was sent from another site."),
             _ if !console.submissions.is_token(&user.principal, fields.text("token")) => Some(
                 "The form is from another broker, or from before a restart. Reload its page, and send it again.",
@@ -76,8 +76,8 @@ impl FromRequest<Console> for Form {
         };
         let client = Client::new(user.principal.as_str().into(), user.address, "", Interface::Http);
         context.broker.access().record_form(&client, parts.uri.path(), refused.is_none());
-        if let Some(why) = refused {
-            return Err(PageError(StatusCode::FORBIDDEN, why.into()));
+        if let Some(reason) = refused {
+            return Err(PageError(StatusCode::FORBIDDEN, reason.into()));
         }
         let admin = Admin::new(sessions::for_changing(&context.broker, user));
         Ok(Self { fields, admin, context, _reservation: reservation })
@@ -132,9 +132,9 @@ pub(super) async fn with_result(
     let message = match outcome {
         None => return next.run(request).await,
         Some(Outcome::Done(message)) => html! { p.message.done role="status" { (message) } },
-        Some(Outcome::Failed(why, fields)) => {
+        Some(Outcome::Failed(reason, fields)) => {
             request.extensions_mut().insert(fields);
-            html! { p.message.failed role="alert" { (why) } }
+            html! { p.message.failed role="alert" { (reason) } }
         }
     };
     RESULT.scope(message, next.run(request)).await

@@ -124,12 +124,12 @@ pub(super) async fn find(
     }
     consumers::group(cluster_query, name).await.map_err(|error| {
         let is_outage = matches!(error.kind(), Kind::Unreachable | Kind::Failed);
-        let PageError(status, why) = error.into();
+        let PageError(status, reason) = error.into();
         let cause = format!(
             "The group's coordinator is not available. {}",
             cluster_query.notes().join(" ")
         );
-        PageError(status, if is_outage { format!("{cause} {why}") } else { why })
+        PageError(status, if is_outage { format!("{cause} {reason}") } else { reason })
     })
 }
 

@@ -130,7 +130,7 @@ fn forms() -> Router<Console> {
 /// Refuses all pages that show the cluster if the console is closed.
 async fn require_open(State(console): State<Console>, request: Request, next: Next) -> Response {
     match why_closed(&console) {
-        Some(why) => context::PageError(StatusCode::FORBIDDEN, why.into()).into_response(),
+        Some(reason) => context::PageError(StatusCode::FORBIDDEN, reason.into()).into_response(),
         None => next.run(request).await,
     }
 }

@@ -34,8 +34,8 @@ pub(crate) async fn confine(request: Request, next: Next) -> Response {
             | ["topics", _, "records" | "search" | "tail" | "download"]
             | ["topics", _, "records", _, _] => next.run(request).await,
             _ => {
-                let why = "This page needs the permission DESCRIBE on the cluster.";
-                PageError(StatusCode::FORBIDDEN, why.into()).into_response()
+                let reason = "This page needs the permission DESCRIBE on the cluster.";
+                PageError(StatusCode::FORBIDDEN, reason.into()).into_response()
             }
         }
     };

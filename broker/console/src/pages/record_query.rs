@@ -128,7 +128,7 @@ async fn pasted_schema(text: &str, user: &Allowance) -> Result<Schema, Error> {
     let format = schemas::Format::Avro;
     let source = Source { format, text: text.into(), imports: Vec::new(), is_stored: true };
     let parsed = PAGE_WORKERS.run(user, move || Schema::parse(&source)).await;
-    let invalid = |why| Error::Invalid(format!("the writer schema is not valid: {why}"));
+    let invalid = |reason| Error::Invalid(format!("the writer schema is not valid: {reason}"));
     parsed.ok_or(Error::Closed)?.map_err(invalid)
 }
 

@@ -70,7 +70,7 @@ pub(super) async fn page(
             (search_bar::form(&context, &name))
             @match results {
                 Ok(results) => (results.render(true)),
-                Err(PageError(_, why)) => p.message.failed role="alert" { (why) },
+                Err(PageError(_, reason)) => p.message.failed role="alert" { (reason) },
             }
         }
     };
@@ -79,7 +79,7 @@ pub(super) async fn page(
 
 /// Refuses a user who may not read the topic, whose fetches would all be denied.
 pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), PageError> {
-    let why = || {
+    let reason = || {
         format!(
             "{} needs the permission READ on the topic to see its records.",
             context.user.principal
@@ -88,7 +88,7 @@ pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), Pag
     if context.may(Operation::Read, ResourceType::Topic, topic) {
         Ok(())
     } else {
-        Err(PageError(StatusCode::FORBIDDEN, why()))
+        Err(PageError(StatusCode::FORBIDDEN, reason()))
     }
 }
 
@@ -99,13 +99,13 @@ pub(super) async fn newest(
     topic: &Topic,
     limit: usize,
 ) -> Markup {
-    if let Err(PageError(_, why)) = require_read(context, &topic.name) {
-        return html! { p.quiet { (why) } };
+    if let Err(PageError(_, reason)) = require_read(context, &topic.name) {
+        return html! { p.quiet { (reason) } };
     }
     let fields = Fields::parse(format!("limit={limit}").as_bytes());
     match Box::pin(Results::find(context, cluster_query, topic, &fields)).await {
         Ok(results) => results.render(false),
-        Err(PageError(_, why)) => html! { p.quiet { (why) } },
+        Err(PageError(_, reason)) => html! { p.quiet { (reason) } },
     }
 }
 
@@ -248,17 +248,17 @@ pub(super) async fn one(
     let Some(record) = records.pop() else {
         let is_unread = found.is_truncated || found.has_gaps;
         if is_unread && Box::pin(may_exist(&cluster_query, &partition, offset)).await {
-            let why = format!(
+            let reason = format!(
                 "The record at offset {offset} of {name}-{index} cannot be read now. Try again later. {}",
                 cluster_query.notes().join(" ")
             );
-            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, why));
+            return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, reason));
         }
-        let why = format!(
+        let reason = format!(
             "Found no committed record at offset {offset} of {name}-{index}. {}",
             cluster_query.notes().join(" ")
         );
-        return Err(PageError(StatusCode::NOT_FOUND, why));
+        return Err(PageError(StatusCode::NOT_FOUND, reason));
     };
     cluster_query.drop_broker_notes();
     let content = html! {

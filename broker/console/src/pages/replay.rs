@@ -130,7 +130,7 @@ fn summary(plan: &Replay, report: &Report) -> String {
     let outcome =
         if plan.skips_failures { "was skipped permanently" } else { "cannot be replayed" };
     sentences.extend(report.failures.iter().map(|failure| {
-        format!("Offset {} of {} {outcome}: {}", failure.offset, failure.partition, failure.why)
+        format!("Offset {} of {} {outcome}: {}", failure.offset, failure.partition, failure.reason)
     }));
     let remaining = report.remaining.filter(|count| *count > 0);
     sentences.extend(remaining.map(|count| format!("Still to replay: {}", numbers::whole(count))));

@@ -92,7 +92,7 @@ fn from_hex(text: &str) -> Result<Vec<u8>, Error> {
     let digits = text.trim().trim_start_matches("0x").chars().filter(|c| !c.is_whitespace());
     let digits: Option<Vec<u32>> = digits.map(|digit| digit.to_digit(16)).collect();
     let digits = digits.filter(|digits| digits.len().is_multiple_of(2));
-    let why = "the value must consist of pairs of hexadecimal digits, such as 00 ff 1a";
-    let digits = digits.ok_or(Error::Invalid(why.into()))?;
+    let reason = "the value must consist of pairs of hexadecimal digits, such as 00 ff 1a";
+    let digits = digits.ok_or(Error::Invalid(reason.into()))?;
     Ok(digits.chunks(2).map(|pair| (pair[0] * 16 + pair[1]) as u8).collect())
 }

@@ -272,7 +272,7 @@ impl SettingsPage<'_> {
                 @if let Some(page) = page {
                     // Code spans are the only Markdown that is worth rendering here.
                     p { @for (at, part) in page.row.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
-                    @if let Class::NoEffect(why) = page.row.class { p.bad { "This key has no effect. " (why) } }
+                    @if let Class::NoEffect(reason) = page.row.class { p.bad { "This key has no effect. " (reason) } }
                 }
                 @if entry.read_only {
                     p.quiet { "To change this key, edit the broker's configuration file and restart the broker." }

@@ -73,10 +73,10 @@ pub(super) async fn stream(
         if credential_of(&tail.context) != tail.credential {
             return None;
         }
-        let update = tail.read().await.unwrap_or_else(|PageError(_, why)| Update {
+        let update = tail.read().await.unwrap_or_else(|PageError(_, reason)| Update {
             rows: String::new(),
             skipped: 0,
-            notes: vec![why],
+            notes: vec![reason],
         });
         let id = positions_text(&tail.positions);
         let event = Event::default().id(id).json_data(update).ok()?;

@@ -100,11 +100,11 @@ async fn elect(
         .ok_or_else(|| Error::Invalid(format!("there is no partition {topic_partition}")))?;
     if !partition.in_sync.contains(&leader) {
         let in_sync: Vec<String> = partition.in_sync.iter().map(NodeId::to_string).collect();
-        let why = format!(
+        let reason = format!(
             "broker {leader} has no in-sync replica of {topic_partition}: choose one of {}",
             in_sync.join(", ")
         );
-        return Err(Error::Invalid(why));
+        return Err(Error::Invalid(reason));
     }
     let mut replicas = partition.replicas.clone();
     replicas.sort_by_key(|id| *id != leader);

@@ -319,15 +319,16 @@ impl Scan {
         }
         self.page.add(index, matches, window.left_out);
         self.stats.merge(&window.stats);
-        let skipped =
-            window.skipped.map(|(_, why)| format!("{} The batch is left out.", sentence(&why)));
+        let skipped = window
+            .skipped
+            .map(|(_, reason)| format!("{} The batch is left out.", sentence(&reason)));
         let headers =
             || format!("Only the first {} headers of a record are read.", Peek::HEADERS_MAX);
         let schemas = window.lacks_schemas.then(|| TOO_SLOW.to_owned());
-        let undecoded = window.why_undecoded.as_ref().map(|why| {
+        let undecoded = window.why_undecoded.as_ref().map(|reason| {
             format!(
                 "Some records were searched without decoding: {}.",
-                crate::text::truncate(why, 200)
+                crate::text::truncate(reason, 200)
             )
         });
         skipped.or(window.lacks_headers.then(headers)).or(schemas).or(undecoded)

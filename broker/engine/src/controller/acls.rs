@@ -64,7 +64,7 @@ pub(super) fn create_one(
     draft: &mut Draft,
 ) -> Result<(), ApiError> {
     check_level(draft, "access control lists")?;
-    check(&pattern, &entry).map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
+    check(&pattern, &entry).map_err(|reason| ApiError::new(ErrorCode::InvalidRequest, reason))?;
     if !draft.image().acls().of(&pattern).is_some_and(|existing| existing.contains(&entry)) {
         draft.add(AclRecord { pattern, entry, is_present: true });
     }

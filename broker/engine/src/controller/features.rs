@@ -184,7 +184,7 @@ fn check_share_version(image: &Image, existing: i16, level: i16) -> Result<(), A
         resource.kind == ResourceKind::Group
             && values.get(DEAD_LETTERS).is_some_and(|topic| !topic.is_empty())
     });
-    let why = match dead_letter_group {
+    let reason = match dead_letter_group {
         _ if existing == 0 && level > 0 && has_foreign_state_topic(image) => format!(
             "topic {} exists without cleanup.policy=delete and unlimited retention; delete it first",
             TopicName::SHARE_GROUP_STATE
@@ -194,7 +194,7 @@ fn check_share_version(image: &Image, existing: i16, level: i16) -> Result<(), A
         }
         _ => return Ok(()),
     };
-    let message = format!("feature {SHARE_VERSION} cannot be set to level {level}: {why}");
+    let message = format!("feature {SHARE_VERSION} cannot be set to level {level}: {reason}");
     Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
 }
 

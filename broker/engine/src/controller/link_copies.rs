@@ -188,7 +188,10 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         };
         let linked = linked.clone();
-        if linked.stopped.as_deref().is_some_and(|why| ![NOT_SELECTED, NOT_ENFORCED].contains(&why))
+        if linked
+            .stopped
+            .as_deref()
+            .is_some_and(|cause| ![NOT_SELECTED, NOT_ENFORCED].contains(&cause))
         {
             return Ok(false);
         }
@@ -228,8 +231,8 @@ impl Controller {
         let before = current_values(draft);
         let mut report = |refusal: ApiError| {
             let name = &source.name;
-            let why = refusal.message;
-            copied.problems.push(format!("a setting of topic {name} is not copied: {why}"));
+            let reason = refusal.message;
+            copied.problems.push(format!("a setting of topic {name} is not copied: {reason}"));
         };
         let consistent = draft.attempt(false, |draft| {
             for key in before.keys().filter(|key| !is_local_key(key)) {

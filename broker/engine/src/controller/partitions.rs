@@ -326,8 +326,8 @@ fn check_proposed_isr(
         let brokers = draft.image().brokers();
         let joining_entry = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = joining_entry.map_or(-1, |(_, epoch)| *epoch);
-        brokers.check_in_sync(*id, Some(epoch), is_needed).map_err(|why| {
-            let message = format!("broker {id} cannot join the ISR: it {why}");
+        brokers.check_in_sync(*id, Some(epoch), is_needed).map_err(|reason| {
+            let message = format!("broker {id} cannot join the ISR: it {reason}");
             ApiError::new(ErrorCode::IneligibleReplica, message)
         })?;
     }

@@ -104,7 +104,7 @@ impl Controller {
         request: BalanceReplicas,
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
-        let outdated = |why| Err(ApiError::new(ErrorCode::ReassignmentInProgress, why));
+        let outdated = |reason| Err(ApiError::new(ErrorCode::ReassignmentInProgress, reason));
         let image = draft.image().clone();
         let cordoned = self.cordoned(draft);
         if image.topics().state_index().has(Anomaly::Reassigning) {

@@ -44,8 +44,8 @@ pub fn schemas_topic_problem(image: &Image) -> Option<String> {
 
 /// Refuses to enable the feature for a topic that could not be repaired afterwards.
 pub(super) fn check_takeover(image: &Image) -> Result<(), ApiError> {
-    let Some(why) = schemas_topic_problem(image) else { return Ok(()) };
-    let message = format!("feature {REGISTRY_VERSION} cannot be enabled: {why}");
+    let Some(reason) = schemas_topic_problem(image) else { return Ok(()) };
+    let message = format!("feature {REGISTRY_VERSION} cannot be enabled: {reason}");
     Err(ApiError::new(ErrorCode::InvalidUpdateVersion, message))
 }
 

@@ -45,7 +45,7 @@ impl Caller {
         &self,
         texts: impl IntoIterator<Item = &'a str>,
     ) -> Result<(), ApiError> {
-        let why = match () {
+        let reason = match () {
             () if self.group.is_empty() => "The group id must not be empty.",
             () if self.member.is_empty() => "The member id must not be empty.",
             () if self.group.len().max(self.member.len()) > GroupId::LENGTH_MAX => {
@@ -56,7 +56,7 @@ impl Caller {
             }
             () => return Ok(()),
         };
-        Err(ApiError::new(ErrorCode::InvalidRequest, why))
+        Err(ApiError::new(ErrorCode::InvalidRequest, reason))
     }
 
     /// Checks a member's epoch. `known` is its current and its previous one; the response with the
@@ -67,7 +67,7 @@ impl Caller {
         known: Option<(i32, i32)>,
         members: usize,
     ) -> Result<(), ApiError> {
-        let (code, why) = match known {
+        let (code, reason) = match known {
             None if epoch != 0 => (
                 ErrorCode::UnknownMemberId,
                 format!("Unknown member {}: it must rejoin.", self.member),
@@ -88,7 +88,7 @@ impl Caller {
             }
             _ => return Ok(()),
         };
-        Err(ApiError::new(code, why))
+        Err(ApiError::new(code, reason))
     }
 }
 
@@ -169,7 +169,7 @@ impl Coordinator {
         &mut self,
         id: &GroupId,
         member: &MemberId,
-        why: &str,
+        reason: &str,
         out: &mut Out<Self>,
     ) -> bool {
         let Some(group) = self.stored.group(id) else { return false };
@@ -184,7 +184,7 @@ impl Coordinator {
                 .collect(),
             _ => return false,
         };
-        tracing::info!(group = %id, %member, why, "removing a member");
+        tracing::info!(group = %id, %member, reason, "removing a member");
         for record in records {
             out.record(record);
         }

@@ -117,12 +117,12 @@ impl ClassicGroup {
         if let Some(delay) = &mut self.initial_delay {
             delay.joined = true;
         }
-        let why = reason(&request, "a member joins");
+        let cause = reason(&request, "a member joins");
         self.pending.remove(id);
         self.members.add(Member::joining(id.clone(), request));
         self.members.park_join(id, ticket);
         context.set_session_timer(&self.id, id, context.config.new_member_join_timeout);
-        self.rebalance(context, &why);
+        self.rebalance(context, &cause);
     }
 
     /// Handles a member that rejoins: a rebalance is in progress, the member wants to start one, or
@@ -143,14 +143,14 @@ impl ClassicGroup {
             let reply = self.joined(id);
             context.reply_when_committed(ticket, Reply::JoinGroup(reply));
         } else {
-            let why = reason(&request, "a member rejoins");
+            let cause = reason(&request, "a member rejoins");
             let id = request.member_id.clone();
             self.members.update(&id, request);
             if let Some(before) = self.members.park_join(&id, ticket) {
                 // The client has retried, and waits for the second response.
                 refuse_join(context, before, ErrorCode::RebalanceInProgress, id);
             }
-            self.rebalance(context, &why);
+            self.rebalance(context, &cause);
         }
     }
 
@@ -166,7 +166,7 @@ impl ClassicGroup {
     ) {
         let leader_before = self.members.leader().cloned().unwrap_or_default();
         let skips = request.supports_skipping_assignment;
-        let why = reason(&request, "a static member rejoins");
+        let cause = reason(&request, "a static member rejoins");
         self.rename(context, old, new);
         self.members.update(new, request);
         self.restart_session(context, new);
@@ -179,7 +179,7 @@ impl ClassicGroup {
             GroupState::Stable | GroupState::CompletingRebalance => {
                 // Park the join first, so that the rebalance counts this member.
                 self.members.park_join(new, ticket);
-                self.prepare_rebalance(context, &why);
+                self.prepare_rebalance(context, &cause);
             }
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => {
                 self.members.park_join(new, ticket);

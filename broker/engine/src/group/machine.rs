@@ -232,7 +232,7 @@ impl Coordinator {
         }
         for (id, group) in self.stored.groups() {
             let consumer = group.consumer.as_deref().map_or(Ok(()), ConsumerGroup::check);
-            consumer.map_err(|why| format!("group {id}: {why}"))?;
+            consumer.map_err(|reason| format!("group {id}: {reason}"))?;
         }
         let is_not_live = |id: &GroupId| self.is_loaded && !self.live.contains_key(id);
         match self.stored.groups().find(|(id, group)| group.has_members() && is_not_live(id)) {
@@ -388,9 +388,9 @@ impl Coordinator {
         {
             match timer {
                 Timer::Session(id, member) => {
-                    let why = "its session expired";
-                    if !self.expire_consumer(&id, &member, why, out)
-                        && !self.remove_from_roster(&id, &member, why, out)
+                    let reason = "its session expired";
+                    if !self.expire_consumer(&id, &member, reason, out)
+                        && !self.remove_from_roster(&id, &member, reason, out)
                     {
                         self.with_group(now, &id, out, |group, context| {
                             group.handle_session_timeout(context, &member)

@@ -17,17 +17,17 @@ use super::timers::Timer;
 impl ClassicGroup {
     /// Handles a membership change: starts a rebalance, or completes the current one if all have
     /// joined.
-    pub(super) fn rebalance(&mut self, context: &mut Context<'_>, why: &str) {
+    pub(super) fn rebalance(&mut self, context: &mut Context<'_>, reason: &str) {
         if self.state == GroupState::PreparingRebalance {
             self.try_complete_joins(context);
         } else {
-            self.prepare_rebalance(context, why);
+            self.prepare_rebalance(context, reason);
         }
     }
 
     /// Starts a rebalance. From now on, joins are parked.
-    pub(super) fn prepare_rebalance(&mut self, context: &mut Context<'_>, why: &str) {
-        tracing::info!(group = %self.id, generation = %self.generation, from = %self.state, why, "preparing a rebalance");
+    pub(super) fn prepare_rebalance(&mut self, context: &mut Context<'_>, reason: &str) {
+        tracing::info!(group = %self.id, generation = %self.generation, from = %self.state, reason, "preparing a rebalance");
         if self.state == GroupState::CompletingRebalance {
             self.cancel_assignment(context);
         }

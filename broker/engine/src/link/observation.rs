@@ -59,8 +59,8 @@ impl Observation {
             if ours != theirs {
                 differing.push(format!("{partition} (offset {ours} here, {theirs} at the source)"));
             } else if !source.is_replicated {
-                let why = "the source has not replicated its last records";
-                differing.push(format!("{partition} ({why})"));
+                let reason = "the source has not replicated its last records";
+                differing.push(format!("{partition} ({reason})"));
             }
         }
         let remedy = "Wait until the copy has caught up.";
@@ -112,8 +112,8 @@ impl Observation {
         for (here, _) in &self.partitions {
             let partition = here.partition();
             if !here.has_replicas {
-                let why = "fewer in-sync replicas than min.insync.replicas";
-                unwritable.push(format!("{partition} ({why})"));
+                let reason = "fewer in-sync replicas than min.insync.replicas";
+                unwritable.push(format!("{partition} ({reason})"));
             } else if !here.has_space {
                 unwritable.push(format!("{partition} (the leader's disk is full)"));
             }

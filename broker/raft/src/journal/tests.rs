@@ -137,10 +137,10 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
     let version = record::VERSION + 1;
     let body = head.body();
     Frame { sequence: 0, synced: 0, kind, version, body: &body }.put(&mut newer);
-    let why = open_error(&newer);
-    assert!(why.contains("00000000000000000000.journal: a metadata log record has version 1"));
-    let why = open_error(b"SWJ2");
-    assert!(why.contains("journal has format version 2"), "{why}");
+    let reason = open_error(&newer);
+    assert!(reason.contains("00000000000000000000.journal: a metadata log record has version 1"));
+    let reason = open_error(b"SWJ2");
+    assert!(reason.contains("journal has format version 2"), "{reason}");
 }
 
 #[test]

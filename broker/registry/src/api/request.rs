@@ -37,8 +37,8 @@ impl Request {
     /// Finds the route of a call, or returns the error for it.
     pub(crate) fn parse(call: &CallRegistry) -> Result<Self, RegistryReply> {
         if call.target.len() > TARGET_BYTES_MAX {
-            let why = format!("The URL is longer than {TARGET_BYTES_MAX} bytes");
-            return Err(Code::BadRequest.reply(why));
+            let reason = format!("The URL is longer than {TARGET_BYTES_MAX} bytes");
+            return Err(Code::BadRequest.reply(reason));
         }
         let (path, query) = call.target.split_once('?').unwrap_or((&call.target, ""));
         let mut segments = decode_segments(path)?;

@@ -45,8 +45,8 @@ impl Submission {
         let format = match self.schema_type.as_deref() {
             None | Some("") => Format::Avro,
             Some(name) => Format::named(name).ok_or_else(|| {
-                let why = format!("Invalid schema type {name}. Use AVRO, JSON or PROTOBUF");
-                Code::InvalidSchema.because(why)
+                let reason = format!("Invalid schema type {name}. Use AVRO, JSON or PROTOBUF");
+                Code::InvalidSchema.because(reason)
             })?,
         };
         Ok(Content { format, text, references: self.references, metadata, rules })

@@ -26,9 +26,9 @@ impl WorkBudget {
 
     pub(super) fn spend(&mut self, cost: usize) -> CheckResult<()> {
         self.0 = self.0.checked_sub(cost).ok_or_else(|| {
-            let why = "the request would visit too many schemas and references. Delete old \
+            let reason = "the request would visit too many schemas and references. Delete old \
                        versions, or use a compatibility level that is not transitive";
-            Invalid::TooLarge(why.into())
+            Invalid::TooLarge(reason.into())
         })?;
         Ok(())
     }

@@ -131,7 +131,7 @@ impl Local {
                 login.record(principal);
                 Ok(Arc::clone(principal))
             }
-            (None, Logins::Required(why)) => Err(Refusal::Anonymous(why)),
+            (None, Logins::Required(reason)) => Err(Refusal::Anonymous(reason)),
             (None, Logins::Ignored | Logins::Optional) => Ok(ANONYMOUS.into()),
         }
     }

@@ -61,7 +61,7 @@ impl Refusal {
             Self::CrossSite => "A page of another site may not send this request",
             Self::NotAcceptable => "HTTP 406 Not Acceptable",
             Self::UnsupportedMediaType => "HTTP 415 Unsupported Media Type",
-            Self::Anonymous(why) => why,
+            Self::Anonymous(reason) => reason,
             Self::Login(Rejection::Wrong) => "The user, the password or the token is not valid",
             Self::Login(Rejection::Throttled) => LoginThrottle::TOO_MANY,
             Self::NoHeadroom => {
@@ -76,7 +76,7 @@ impl Refusal {
             Self::IncompleteBody => {
                 return format!("The body did not arrive within {:?}. Send it again", body::WAIT);
             }
-            Self::NotForwarded(why) => return why,
+            Self::NotForwarded(reason) => return reason,
         };
         text.to_owned()
     }

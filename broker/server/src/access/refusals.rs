@@ -288,13 +288,13 @@ impl Refusals {
         &self,
         client: &ClientName,
         topic: &str,
-        why: &str,
+        reason: &str,
         now: Instant,
     ) {
         let Ok(address) = client.address.parse() else { return };
         let key = Key::of(client, ApiKey::Metadata, ErrorCode::UnknownTopicOrPartition, topic);
         if let Some(series) = self.missing_topics.lock().record(address, key, now) {
-            series.cause = Some(truncate_name(why));
+            series.cause = Some(truncate_name(reason));
         }
     }
 

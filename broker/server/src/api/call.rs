@@ -161,7 +161,7 @@ impl<R: Send + 'static> Stage<R> {
             Self::Waiting(work) => Stage::waiting(async move { next(work.await).await }),
             Self::Running(work) => Stage::Running(Box::pin(async move { work.await.then(next) })),
             Self::Nothing => Stage::Nothing,
-            Self::Close(why) => Stage::Close(why),
+            Self::Close(reason) => Stage::Close(reason),
         }
     }
 
@@ -175,7 +175,7 @@ impl<R: Send + 'static> Stage<R> {
             Self::Waiting(work) => Stage::waiting(async move { into(work.await) }),
             Self::Running(work) => Stage::Running(Box::pin(async move { work.await.map(into) })),
             Self::Nothing => Stage::Nothing,
-            Self::Close(why) => Stage::Close(why),
+            Self::Close(reason) => Stage::Close(reason),
         }
     }
 }

@@ -117,14 +117,14 @@ impl Dispatcher {
             });
         };
         if !entry.before_authentication
-            && let Some(why) = self.why_unauthenticated(peer)
+            && let Some(cause) = self.why_unauthenticated(peer)
         {
             if matches!(peer.login, Login::Pending { chosen: None, .. }) {
                 let id = head.client_id.as_deref().unwrap_or_default();
                 let reason = "it does not use SASL";
                 peer.record_refused_login(&self.broker, id, ErrorCode::IllegalSaslState, reason);
             }
-            return RawResponse::Close(format!("{:?} refused: {why}", entry.key));
+            return RawResponse::Close(format!("{:?} refused: {cause}", entry.key));
         }
         if !entry.versions.contains(&head.version) {
             return unsupported(&self.broker, peer, entry, &head);
@@ -164,8 +164,8 @@ impl Dispatcher {
 
     /// Records a connection whose TLS handshake has failed, in the audit log and among the
     /// refusals.
-    pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, why: &str) {
-        let reason = format!("TLS fails ({why})");
+    pub(crate) fn audit_failed_handshake(&self, peer: &ClientConnection, cause: &str) {
+        let reason = format!("TLS fails ({cause})");
         peer.record_refused_login(&self.broker, "", ErrorCode::NetworkException, &reason);
         self.broker.access.record_login(&peer.client("", Interface::Tls), &peer.listener, false);
     }
@@ -272,10 +272,10 @@ fn apply_filter<A: Api>(
 fn check_feature<A: Api>(call: &Call<'_>) -> Result<(), Rejection> {
     match A::FEATURE {
         Some((name, is_enabled)) if !is_enabled(call.broker.image().features()) => {
-            let why = format!(
+            let reason = format!(
                 "The cluster has not enabled the feature {name}; `sapwood cluster upgrade` enables it."
             );
-            Err(Rejection::new(call.version(), ErrorCode::UnsupportedVersion, &why))
+            Err(Rejection::new(call.version(), ErrorCode::UnsupportedVersion, &reason))
         }
         _ => Ok(()),
     }

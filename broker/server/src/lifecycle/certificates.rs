@@ -75,7 +75,7 @@ fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     let voter = voter.filter(|_| listener.for_controllers).map(|voter| &voter.address);
     let address = voter.or(listener.advertised.as_ref())?;
     let host = if address.host.is_empty() { host_name() } else { address.host.clone() };
-    let why = check_host(&certificate, &host).err()?;
+    let reason = check_host(&certificate, &host).err()?;
 
     let roles = config.node.process_roles;
     let is_alone = roles.broker && roles.controller && cluster.controllers().count() <= 1;
@@ -87,5 +87,5 @@ fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     };
     let what = format!("{peers} connect to the listener {} at {host}", listener.name);
     let remedy = format!("Use a certificate whose subjectAltName contains {host}");
-    Some(Problem::error(what, why, remedy).with_severity(severity))
+    Some(Problem::error(what, reason, remedy).with_severity(severity))
 }

@@ -135,5 +135,7 @@ fn initial_controllers(
         Err(error) => return Err(failed(error)),
     };
     let controllers = InitialControllers::parse(&String::from_utf8_lossy(&text));
-    controllers.map(Some).map_err(|why| failed(io::Error::new(io::ErrorKind::InvalidData, why)))
+    controllers
+        .map(Some)
+        .map_err(|reason| failed(io::Error::new(io::ErrorKind::InvalidData, reason)))
 }

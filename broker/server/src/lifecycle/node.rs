@@ -285,7 +285,7 @@ impl Node {
         let metadata = self.broker.node.controller.stopped();
         tokio::select! {
             biased;
-            Err(why) = metadata => StartError::MetadataFailed(why),
+            Err(reason) = metadata => StartError::MetadataFailed(reason),
             task = self.tasks.failed() => StartError::TaskFailed(task),
         }
     }

@@ -257,13 +257,13 @@ impl Reconciler {
     }
 
     /// Logs the first failure of a partition's task, and has the controller told about it.
-    fn record_failure(&self, id: &TopicPartition, why: &std::io::Error) {
+    fn record_failure(&self, id: &TopicPartition, reason: &std::io::Error) {
         let partitions = &self.broker.partitions;
         if let Some(pending) = partitions.pending_dirs.lock().get_mut(id)
             && !pending.has_failed
         {
             pending.has_failed = true;
-            error!(partition = %id, %why, "cannot apply a metadata change; retrying every few seconds");
+            error!(partition = %id, %reason, "cannot apply a metadata change; retrying every few seconds");
             partitions.events.conditions_changed.notify_one();
         }
     }

@@ -235,10 +235,10 @@ impl Reconciler {
             {
                 continue;
             }
-            let Err(why) = self.perform_one(image, &action) else { continue };
-            let failure = format!("{action:?}: {why}");
+            let Err(reason) = self.perform_one(image, &action) else { continue };
+            let failure = format!("{action:?}: {reason}");
             if !earlier_failures.contains_key(&failure) {
-                error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
+                error!(?action, %reason, "cannot apply a metadata change; retrying every few seconds");
             }
             let topic = match &action {
                 Action::Configure { topic, .. } => Some(topic.clone()),

@@ -91,8 +91,8 @@ impl Reconciler {
                             partition.log_mut().set_config(new);
                         }
                     }
-                    Err(why) if !hosted.is_poisoned() && !hosted.is_retired() => {
-                        configured = Err(why)
+                    Err(reason) if !hosted.is_poisoned() && !hosted.is_retired() => {
+                        configured = Err(reason)
                     }
                     // The partition is out of service.
                     Err(_) => {}

@@ -66,8 +66,8 @@ pub(super) async fn register(
             {
                 if !is_logged {
                     is_logged = true;
-                    let why = &refusal.message;
-                    warn!(why, "checking whether another broker with this node.id is alive");
+                    let reason = &refusal.message;
+                    warn!(reason, "checking whether another broker with this node.id is alive");
                 }
                 sleep(RETRY_BACKOFF).await;
             }

@@ -43,7 +43,9 @@ impl SourceAuthorizer {
                     .into(),
             ),
             Self::Copied => None,
-            Self::Unknown(why) => Some(format!("the ACLs of the source are not copied: {why}")),
+            Self::Unknown(reason) => {
+                Some(format!("the ACLs of the source are not copied: {reason}"))
+            }
         }
     }
 }

@@ -33,8 +33,8 @@ pub(crate) async fn put(
     spec.settings =
         client_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
     let source = manager.sources.prepare(spec, &config, platform)?;
-    let cluster_id = probe(manager, &source).await.map_err(|why| {
-        invalid(format!("broker {} cannot use the source: {why}", manager.node.id))
+    let cluster_id = probe(manager, &source).await.map_err(|reason| {
+        invalid(format!("broker {} cannot use the source: {reason}", manager.node.id))
     })?;
     let metadata = Box::pin(SourceMetadata::read(manager, &source)).await.map_err(invalid)?;
     let state = manager.node.image().links().state(&source.spec.name);

@@ -26,8 +26,8 @@ pub(super) async fn call(
 ) -> Result<Vec<Progress>, String> {
     let reply = Box::pin(manager.node.peers.call(to, request, 0)).await;
     let reply = reply.map_err(|_| format!("broker {to} does not respond"))?;
-    let why = reply.error_message.as_deref().unwrap_or("it cannot take part in a switch");
-    reply.content.ok_or_else(|| format!("broker {to}: {why}"))
+    let reason = reply.error_message.as_deref().unwrap_or("it cannot take part in a switch");
+    reply.content.ok_or_else(|| format!("broker {to}: {reason}"))
 }
 
 /// Handles a request that has been authorized.

@@ -132,7 +132,9 @@ async fn sync_once(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
     let here = &own_client(manager);
     let copier = QueueCopier { there, here, source, partitions: &partitions, pass: Pass::Follow };
     match copier.copy().await {
-        Ok(failures) => failures.iter().map(|why| format!("cannot copy group {why}")).collect(),
+        Ok(failures) => {
+            failures.iter().map(|reason| format!("cannot copy group {reason}")).collect()
+        }
         Err(error) => vec![format!("cannot copy share groups and streams groups: {error}")],
     }
 }
@@ -164,7 +166,7 @@ impl QueueCopier<'_> {
                     .map(|name| Box::pin(self.copy_group(name, theirs.get(name), ours.get(name)))),
             );
             for (name, copied) in names.iter().zip(join_all(copying).await) {
-                failures.extend(copied.err().map(|why| format!("\"{name}\" ({why})")));
+                failures.extend(copied.err().map(|reason| format!("\"{name}\" ({reason})")));
             }
         }
         Ok(failures)

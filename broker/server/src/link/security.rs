@@ -76,9 +76,10 @@ impl SecurityCopier {
             let request = CopyItems { link: link.into(), changes: changes.to_vec() };
             let copied = manager.node.controller.submit(request).await;
             let copied = copied.unwrap_or_else(|error| Err(ApiError::from(error)));
-            problems.extend(
-                copied.map_err(|why| format!("cannot copy ACLs and quotas: {}", why.message))?,
-            );
+            problems
+                .extend(copied.map_err(|reason| {
+                    format!("cannot copy ACLs and quotas: {}", reason.message)
+                })?);
         }
         let image = manager.node.image();
         for ItemChange { item, quota, is_present } in &changes {
@@ -141,10 +142,10 @@ pub(super) async fn read(
         incomplete: Vec::new(),
         problems: Vec::new(),
     };
-    if let SourceAuthorizer::Unknown(why) = &found.authorizer
+    if let SourceAuthorizer::Unknown(reason) = &found.authorizer
         && !source.spec.skip_acls
     {
-        found.problems.push(format!("ACLs are not copied: {why}"));
+        found.problems.push(format!("ACLs are not copied: {reason}"));
     }
     Box::pin(found.add_acls(manager, source, view, acls)).await?;
     if !source.spec.skip_quotas {
@@ -367,7 +368,9 @@ impl SourceSecurity {
                 (Ok(_), _) => {
                     self.problems.push(format!("quota {key} is not copied: it is not supported"))
                 }
-                (Err(why), _) => self.problems.push(format!("quota {key} is not copied: {why}")),
+                (Err(reason), _) => {
+                    self.problems.push(format!("quota {key} is not copied: {reason}"))
+                }
             }
         }
     }

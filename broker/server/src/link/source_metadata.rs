@@ -58,7 +58,7 @@ impl SourceMetadata {
         let link = source.spec.name.as_str();
         let unenforced = self.security.authorizer.why_unenforced(&manager.node.config());
         let unenforced =
-            unenforced.map(|why| FailedPrecondition::new(Check::Access, why, WIDER_ACCESS));
+            unenforced.map(|reason| FailedPrecondition::new(Check::Access, reason, WIDER_ACCESS));
         let names = self.topics.iter().map(|topic| topic.name.as_str());
         let grants = self.security.local_grants(manager, source, &names);
         let grants = FailedPrecondition::of(

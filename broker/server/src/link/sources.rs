@@ -284,8 +284,8 @@ fn compile(patterns: &[String]) -> Result<Vec<Regex>, String> {
         pattern::whole(text).map_err(|error| {
             // The earlier lines only repeat the pattern.
             let error = error.to_string();
-            let why = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
-            format!("invalid regular expression {text:?}: {why}; `.*` matches any text")
+            let reason = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
+            format!("invalid regular expression {text:?}: {reason}; `.*` matches any text")
         })
     };
     patterns.iter().map(one).collect()

@@ -140,8 +140,8 @@ impl Partitions {
             drop(partition);
             if has_failed {
                 // Some writers, such as a group coordinator, cannot report the failure themselves.
-                let why = std::io::Error::other("a write to one of its logs failed");
-                self.fail_log_dir(hosted.log_dir(), "append", &why);
+                let reason = std::io::Error::other("a write to one of its logs failed");
+                self.fail_log_dir(hosted.log_dir(), "append", &reason);
             } else if is_unsynced {
                 self.flush_queue.enqueue(hosted);
             } else {

@@ -175,8 +175,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             self.poll_drive(cx)
         };
         let closed = poll_fn(poll).await;
-        if let Closed::Handshake(why) = &closed {
-            self.requests.audit_failed_handshake(why);
+        if let Closed::Handshake(reason) = &closed {
+            self.requests.audit_failed_handshake(reason);
         }
         // TLS must send close_notify, or the client cannot know that it has read
         // everything. The broker does not wait for a client that does not read.
@@ -327,8 +327,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     Poll::Pending => return false,
                 },
                 RawResponse::Nothing => None,
-                RawResponse::Close(why) => {
-                    self.refusal = Some(Closed::Refused(std::mem::take(why)));
+                RawResponse::Close(reason) => {
+                    self.refusal = Some(Closed::Refused(std::mem::take(reason)));
                     None
                 }
             };
@@ -454,7 +454,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                     self.collect_responses(cx);
                 }
                 (RawResponse::Nothing, None) => {}
-                (RawResponse::Close(why), None) => return Err(Closed::Refused(why)),
+                (RawResponse::Close(reason), None) => return Err(Closed::Refused(reason)),
                 (RawResponse::Ready(chunks), None) if self.in_flight.is_empty() => {
                     for chunk in chunks {
                         self.outbox.push(chunk);

@@ -112,9 +112,9 @@ impl Drop for ControllerHandler {
 }
 
 impl RequestHandler for ControllerHandler {
-    fn audit_failed_handshake(&self, why: &str) {
+    fn audit_failed_handshake(&self, reason: &str) {
         if let Some(broker) = self.broker_handle.get() {
-            Dispatcher::new(broker).audit_failed_handshake(&self.peer, why);
+            Dispatcher::new(broker).audit_failed_handshake(&self.peer, reason);
         }
     }
 
@@ -208,8 +208,8 @@ mod tests {
         let address = Address::new("controller", 9093);
         let connection = Connection::raw(stream, address, ConnectionOptions::default());
         let response = connection.exchange(RAFT_API, 0, vec![0xff]).await.expect("a response");
-        let why = String::from_utf8_lossy(&response);
-        assert!(why.contains("a controller message has version 255"), "{why}");
+        let reason = String::from_utf8_lossy(&response);
+        assert!(reason.contains("a controller message has version 255"), "{reason}");
         let outcome = connection.exchange(3, 8, Vec::new()).await;
         assert!(outcome.is_err(), "{outcome:?}");
         let closed = served.closed.await.expect("it does not panic").to_string();

@@ -20,17 +20,17 @@ const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(10);
 
 /// A failure to read the keys of a provider.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot read the keys at {url}: {why}")]
+#[error("cannot read the keys at {url}: {reason}")]
 pub struct JwksError {
     url: String,
-    why: String,
+    reason: String,
 }
 
 /// Reads the keys, and refreshes them in the background. An unreadable file is an error; an
 /// unreachable URL is retried.
 pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, JwksError> {
     let url = options.sasl_oauthbearer_jwks_endpoint_url.clone().unwrap_or_default();
-    let url: Url = url.parse().map_err(|why| JwksError { url, why })?;
+    let url: Url = url.parse().map_err(|reason| JwksError { url, reason })?;
     let keys = match (read(&url).await, &url) {
         (Ok(keys), _) => keys,
         (Err(error), Url::File(_)) => return Err(error),
@@ -73,7 +73,7 @@ async fn renew(issuer: Weak<Issuer>, url: Url, interval: Duration, mut needs_ref
 }
 
 async fn read(url: &Url) -> Result<JwkSet, JwksError> {
-    let failed = |why: String| JwksError { url: url.to_string(), why };
+    let failed = |reason: String| JwksError { url: url.to_string(), reason };
     let bytes = url.read().await.map_err(|error| failed(error.to_string()))?;
     let keys = serde_json::from_slice(&bytes);
     keys.map_err(|error| failed(format!("not a JSON Web Key Set: {error}")))

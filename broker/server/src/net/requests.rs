@@ -86,7 +86,7 @@ impl RequestHandler for (Dispatcher, ClientConnection) {
         self.1.share_sessions.iter().any(|guard| guard.1.holds_records())
     }
 
-    fn audit_failed_handshake(&self, why: &str) {
-        self.0.audit_failed_handshake(&self.1, why);
+    fn audit_failed_handshake(&self, reason: &str) {
+        self.0.audit_failed_handshake(&self.1, reason);
     }
 }

@@ -127,7 +127,7 @@ impl DeadLetterBatch {
         let mut count = 0;
         let mut missing = Vec::new();
         for (dead_letter, content) in dead_letters {
-            let why = content.as_ref().and_then(|it| it.as_ref().err().copied());
+            let reason = content.as_ref().and_then(|it| it.as_ref().err().copied());
             let parts = |it: Record| (it.key, it.value, it.headers);
             let (key, value, mut all_headers) =
                 content.and_then(Result::ok).map(parts).unwrap_or_default();
@@ -135,16 +135,16 @@ impl DeadLetterBatch {
             if key.is_none() && value.is_none() {
                 all_headers.extend(identity(share));
             }
-            if let Some(why) = why {
-                all_headers.push(header("content.missing", why.reason()));
+            if let Some(reason) = reason {
+                all_headers.push(header("content.missing", reason.reason()));
             }
             let size = OVERHEAD + len(&key) + len(&value) + size_of(&all_headers);
             if count > 0 && batch.size_in_bytes() + size > size_limits.shared_bytes_max() {
                 break;
             }
             batch.append(now, key.as_deref(), value.as_deref(), &all_headers);
-            if let Some(why) = why {
-                missing.push((dead_letter.0, why));
+            if let Some(reason) = reason {
+                missing.push((dead_letter.0, reason));
             }
             count += 1;
         }

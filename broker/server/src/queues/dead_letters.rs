@@ -97,15 +97,15 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
                 oversized.add(share, dead_letters[0].0, (excess, size_limits));
                 0
             }
-            Err(why) => {
+            Err(reason) => {
                 share.metrics.dead_letter_failures.increment();
                 let gives_up = failures + 1 >= FAILURES_MAX && drops(queues, share);
-                let description = format!("Dead letters cannot be written: {why}.");
+                let description = format!("Dead letters cannot be written: {reason}.");
                 if share.with(|state| state.dead_letter_failure.replace(description)).is_none()
                     || gives_up
                 {
                     let then = if gives_up { "dropping them" } else { "retrying" };
-                    warn!(group = %share.key.group, partition = %share.hosted.id, first = dead_letters[0].0, records = dead_letters.len(), why, "cannot write dead letters; {then}");
+                    warn!(group = %share.key.group, partition = %share.hosted.id, first = dead_letters[0].0, records = dead_letters.len(), reason, "cannot write dead letters; {then}");
                 }
                 if !gives_up {
                     let backoff = BACKOFF_MIN.saturating_mul(1 << failures.min(8)).min(BACKOFF_MAX);
@@ -188,8 +188,8 @@ async fn write(
     share.metrics.dead_letters.add(count as u64);
     share.metrics.dead_letters_without_content.add(missing.len() as u64);
     for same_reason in missing.chunk_by(|one, next| one.1 == next.1) {
-        let (first, why) = same_reason[0];
-        warn!(group = %share.key.group, partition = %share.hosted.id, first, records = same_reason.len(), why = why.reason(), "dead letters were written without their content");
+        let (first, reason) = same_reason[0];
+        warn!(group = %share.key.group, partition = %share.hosted.id, first, records = same_reason.len(), reason = reason.reason(), "dead letters were written without their content");
     }
     Ok(Progress::Done(count))
 }
@@ -281,7 +281,7 @@ async fn prepare_topic(
     let topic = image.topic(name).ok_or_else(|| format!("topic {name} does not exist"))?;
     let config = queues.partitions.resolve_topic(&image, name);
     match why_unsuitable(&config) {
-        Some(why) => Err(format!("topic {name} {why}")),
+        Some(reason) => Err(format!("topic {name} {reason}")),
         None if image.links().is_copy(topic.id) => {
             Err(format!("topic {name} is the copy of a link"))
         }
@@ -330,6 +330,7 @@ async fn produce(
     let mut results =
         response.responses.into_iter().flat_map(|response| response.partition_responses);
     let result = results.next().ok_or_else(|| failed(ErrorCode::UnknownServerError))?;
-    share_calls::check(result.error_code)
-        .map_err(|code| result.error_message.map_or_else(|| failed(code), |why| why.to_string()))
+    share_calls::check(result.error_code).map_err(|code| {
+        result.error_message.map_or_else(|| failed(code), |reason| reason.to_string())
+    })
 }

@@ -33,7 +33,7 @@ pub(super) async fn load(queues: &Arc<Queues>, share: &SharePartition) -> i32 {
     let mut changed = share.changed.subscribe();
     let mut backoff = BACKOFF_MIN;
     loop {
-        let why = match try_load(queues, share).await {
+        let reason = match try_load(queues, share).await {
             Ok(state_epoch) => {
                 share.with(|state| state.state_failure = None);
                 return state_epoch;
@@ -46,7 +46,7 @@ pub(super) async fn load(queues: &Arc<Queues>, share: &SharePartition) -> i32 {
             }
             Err(code) => format!("The leader cannot load the group's state: {code}."),
         };
-        share.with(|state| state.state_failure = Some(why));
+        share.with(|state| state.state_failure = Some(reason));
         drop(timeout(backoff, changed.changed()).await);
         backoff = (2 * backoff).min(BACKOFF_MAX);
     }
@@ -59,8 +59,9 @@ pub(super) async fn call_coordinator(
     request: &Request,
 ) -> Result<Reply, ErrorCode> {
     let failed = |code: ErrorCode| {
-        let why = format!("The group's partition of __share_group_state is not available: {code}.");
-        share.with(|state| state.state_failure = Some(why));
+        let reason =
+            format!("The group's partition of __share_group_state is not available: {code}.");
+        share.with(|state| state.state_failure = Some(reason));
     };
     share_calls::decide(&queues.coordinators, &share.key, request, failed).await
 }

@@ -151,7 +151,7 @@ impl Originals {
                 Some(_) => Err(Missing::TooManyHeaders),
                 None => {
                     let lost = self.lost.iter().find(|(offsets, _)| offsets.contains(&offset));
-                    Err(lost.map_or(Missing::Compacted, |(_, why)| *why))
+                    Err(lost.map_or(Missing::Compacted, |(_, reason)| *reason))
                 }
             }
         }
@@ -188,10 +188,11 @@ mod tests {
 
     #[test]
     fn a_record_with_too_many_headers_is_not_copied() {
-        for (count, why) in [(HEADERS_MAX, None), (HEADERS_MAX + 1, Some(Missing::TooManyHeaders))]
+        for (count, reason) in
+            [(HEADERS_MAX, None), (HEADERS_MAX + 1, Some(Missing::TooManyHeaders))]
         {
             let headers = vec![Header::new("", Some("")); count];
-            assert_eq!(originals(b"job", &headers).select(&[0]).into_contents()(0).err(), why);
+            assert_eq!(originals(b"job", &headers).select(&[0]).into_contents()(0).err(), reason);
         }
     }
 }

@@ -31,8 +31,13 @@ impl Oversized {
     }
 
     /// Sets a dead letter aside.
-    pub(super) fn add(&mut self, share: &SharePartition, offset: i64, why: (Excess, SizeLimits)) {
-        let (excess @ (bytes, (setting, limit)), size_limits) = why;
+    pub(super) fn add(
+        &mut self,
+        share: &SharePartition,
+        offset: i64,
+        reason: (Excess, SizeLimits),
+    ) {
+        let (excess @ (bytes, (setting, limit)), size_limits) = reason;
         warn!(group = %share.key.group, partition = %share.hosted.id, offset, bytes, setting, limit, "a dead letter is too large for its topic, and waits");
         share.metrics.dead_letter_failures.increment();
         self.set_limits(Some(size_limits));

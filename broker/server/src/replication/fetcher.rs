@@ -249,9 +249,9 @@ impl Fetcher {
                 match self.handle_partition(&hosted, epoch, data, &mut to_sync_now).await {
                     Ok(None) => {}
                     Ok(Some(pause)) => session.pause(key, now + pause),
-                    Err(why) => {
+                    Err(reason) => {
                         let errors = earlier_errors.saturating_add(1);
-                        self.log_partition_error(&hosted, errors, &why);
+                        self.log_partition_error(&hosted, errors, &reason);
                         session.errors.insert(key, errors);
                         let pause = PAUSE_MIN.saturating_mul(2_u32.saturating_pow(errors - 1));
                         session.pause(key, now + pause.min(PAUSE_MAX));
@@ -266,13 +266,13 @@ impl Fetcher {
         Ok(())
     }
 
-    fn log_partition_error(&self, hosted: &HostedPartition, errors: u32, why: &str) {
+    fn log_partition_error(&self, hosted: &HostedPartition, errors: u32, reason: &str) {
         let partition = &hosted.id;
         let leader = self.source.leader;
         if errors == ERRORS_TOLERATED {
-            warn!(%partition, %leader, why, "cannot replicate a partition; retrying");
+            warn!(%partition, %leader, reason, "cannot replicate a partition; retrying");
         } else {
-            debug!(%partition, %leader, why, "cannot replicate");
+            debug!(%partition, %leader, reason, "cannot replicate");
         }
     }
 

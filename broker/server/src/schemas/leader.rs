@@ -69,9 +69,9 @@ pub(super) async fn call<E: Extension>(
     })
 }
 
-pub(super) fn unavailable(why: impl Display) -> SchemaLogError {
+pub(super) fn unavailable(reason: impl Display) -> SchemaLogError {
     let name = TopicName::SCHEMAS;
-    SchemaLogError::Unavailable(format!("topic {name} is not available: {why}"))
+    SchemaLogError::Unavailable(format!("topic {name} is not available: {reason}"))
 }
 
 pub(super) fn controller_unavailable(error: impl Display) -> SchemaLogError {

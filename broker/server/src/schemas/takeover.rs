@@ -24,8 +24,8 @@ use crate::coordinators::share_calls;
 /// registry must not write to it.
 pub(super) async fn ensure(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
     if !schema_log.node.config().schemas.enable {
-        let why = "schema.registry.enable is false; set it to true on the brokers";
-        return Err(ReadOnly(why.into()));
+        let reason = "schema.registry.enable is false; set it to true on the brokers";
+        return Err(ReadOnly(reason.into()));
     }
     if schema_log.node.image().topic(TopicName::SCHEMAS).is_none() {
         check_not_in_trash(&schema_log.node.image())?;
@@ -33,8 +33,8 @@ pub(super) async fn ensure(schema_log: &SchemaLog) -> Result<(), SchemaLogError>
         create_topic(schema_log).await?;
     }
     let image = schema_log.node.image();
-    if let Some(why) = schemas_topic_problem(&image) {
-        return Err(ReadOnly(why));
+    if let Some(reason) = schemas_topic_problem(&image) {
+        return Err(ReadOnly(reason));
     }
     if !image.is_registry_topic(TopicName::SCHEMAS) {
         check_no_other_registry(schema_log).await?;
@@ -67,13 +67,13 @@ async fn check_no_link_copies_topic(schema_log: &SchemaLog) -> Result<(), Schema
             continue;
         }
         let found = timeout(CALL_TIMEOUT, source.cluster.require(std::slice::from_ref(&name)));
-        let why = match found.await.map(|found| found.map_err(|error| error.code())) {
+        let reason = match found.await.map(|found| found.map_err(|error| error.code())) {
             Ok(Err(Some(ErrorCode::UnknownTopicOrPartition))) => continue,
             Ok(Ok(_)) => "is about to copy",
             Ok(Err(_)) | Err(_) => "cannot find out whether its source has",
         };
         return Err(ReadOnly(format!(
-            "link {link:?} {why} topic {name}; switch the link first, or exclude the topic from it"
+            "link {link:?} {reason} topic {name}; switch the link first, or exclude the topic from it"
         )));
     }
     Ok(())

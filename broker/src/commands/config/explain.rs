@@ -80,6 +80,6 @@ fn removed_key_page(removed: &RemovedKey) -> Page {
     Page::new("key", removed.key)
         .fact("of", "earlier Kafka versions")
         .fact("class", class)
-        .fact("reason", removed.why)
+        .fact("reason", removed.reason)
         .fact("instead", removed.remedy)
 }

@@ -26,7 +26,7 @@ pub(in crate::commands) fn class(class: Class) -> &'static str {
 pub(super) fn reason(page: &Page) -> Option<&'static str> {
     match page.row.class {
         Class::Supported => None,
-        Class::NoEffect(why) | Class::Refused(why) => Some(why),
+        Class::NoEffect(reason) | Class::Refused(reason) => Some(reason),
     }
 }
 

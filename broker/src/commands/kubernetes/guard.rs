@@ -139,8 +139,8 @@ async fn stopping_pod(api: &Api, lease: &Value) -> Result<Option<String>, Failur
     }
 }
 
-fn unsafe_stop(id: NodeId, why: &str) -> Failure {
-    Failure::failed(format!("broker {id} cannot be stopped safely")).because(why)
+fn unsafe_stop(id: NodeId, reason: &str) -> Failure {
+    Failure::failed(format!("broker {id} cannot be stopped safely")).because(reason)
 }
 
 /// Formats a failure for an event, of which `kubectl` shows only the first line.

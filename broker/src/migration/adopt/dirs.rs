@@ -182,8 +182,8 @@ fn lock(path: &Path, may_create: bool) -> Result<Option<AnyFile>, OpenError> {
     }
 }
 
-fn in_use(path: &Path, why: String) -> Problem {
-    Problem::error(format!("{} is in use", path.display()), why, "Stop all nodes of the cluster")
+fn in_use(path: &Path, reason: String) -> Problem {
+    Problem::error(format!("{} is in use", path.display()), reason, "Stop all nodes of the cluster")
 }
 
 /// Returns the ids of the processes that have opened this file, or a file in this directory, as far

@@ -62,7 +62,7 @@ impl Report<'_> {
     }
 
     fn to_json(&self) -> Value {
-        let problem = |one: &Problem| json!({ "severity": label(one.severity), "what": one.what, "why": one.why, "remedy": one.remedy });
+        let problem = |one: &Problem| json!({ "severity": label(one.severity), "what": one.what, "why": one.reason, "remedy": one.remedy });
         let problems: Vec<Value> = self.problems.iter().map(problem).collect();
         json!({ "ok": self.ok, "adopted": self.adopted, "kafka": self.kafka, "problems": problems })
     }
@@ -71,10 +71,10 @@ impl Report<'_> {
         if let Some(summary) = self.kafka {
             summary.print(out)?;
         }
-        for Problem { severity, what, why, remedy } in self.problems {
+        for Problem { severity, what, reason, remedy } in self.problems {
             let padding = " ".repeat(12 - label(*severity).len());
             let label = paint_state("severity", label(*severity));
-            writeln!(out, "{}", fitted(&format!("{label}{padding}{what}: {why}"), 12))?;
+            writeln!(out, "{}", fitted(&format!("{label}{padding}{what}: {reason}"), 12))?;
             if *severity != Severity::Info {
                 writeln!(out, "{}", fitted(&format!("{:<12}try: {remedy}", ""), 17))?;
             }

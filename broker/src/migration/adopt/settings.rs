@@ -89,7 +89,7 @@ fn check_value(
     let error = alter::check(target(resource), key, value).err()?;
     let remedy = "Change or delete the value with kafka-configs.sh while Kafka is running";
     Some(match error {
-        AlterError::Refused { why, .. } => Problem::error(what, why, remedy),
+        AlterError::Refused { reason, .. } => Problem::error(what, reason, remedy),
         error if is_topic => Problem::error(what, error.to_string(), remedy),
         error => {
             let remedy =
@@ -101,8 +101,8 @@ fn check_value(
 
 fn remote_storage(what: String, topic: &str, local_only: &[String]) -> Problem {
     if local_only.iter().any(|name| name == topic) {
-        let why = "dropped: the topic begins at its first local segment, and retention.ms and retention.bytes apply to the local disk";
-        return Problem::error(what, why, "Check that the disks are large enough")
+        let reason = "dropped: the topic begins at its first local segment, and retention.ms and retention.bytes apply to the local disk";
+        return Problem::error(what, reason, "Check that the disks are large enough")
             .with_severity(Severity::Info);
     }
     Problem::error(
@@ -115,10 +115,12 @@ fn remote_storage(what: String, topic: &str, local_only: &[String]) -> Problem {
 }
 
 fn without_effect(resource: &ConfigResource, key: &str) -> Option<Problem> {
-    let Class::NoEffect(why) = alter::row(target(resource), key).ok()?.class else { return None };
+    let Class::NoEffect(reason) = alter::row(target(resource), key).ok()?.class else {
+        return None;
+    };
     let problem = Problem::error(
         describe_key(resource, key),
-        format!("no effect: {why}"),
+        format!("no effect: {reason}"),
         "No action is needed",
     );
     Some(problem.with_severity(Severity::Info))

@@ -103,7 +103,8 @@ impl Security {
             records.push(acl(entry).ok_or_else(unknown)?.into());
         }
         for ((parts, key), limit) in self.quotas {
-            let unsupported = |why| format!("quota {key}: {why}. Remove it with kafka-configs.sh");
+            let unsupported =
+                |reason| format!("quota {key}: {reason}. Remove it with kafka-configs.sh");
             records.push(quota(&parts, &key, limit).map_err(unsupported)?.into());
         }
         for (id, token) in self.tokens {

@@ -236,7 +236,7 @@ fn broker_settings(source: &Source) -> Vec<Finding> {
             if problem.severity == Severity::Error {
                 let subject = format!("{key}={value}");
                 findings.push(
-                    Finding::new(Impact::Action, subject, problem.why).advise(problem.remedy),
+                    Finding::new(Impact::Action, subject, problem.reason).advise(problem.remedy),
                 );
             } else {
                 ignored.insert(key.as_str());

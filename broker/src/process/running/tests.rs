@@ -81,8 +81,11 @@ impl TestNode {
                 return running;
             };
             task.inject_panic();
-            let why = timeout(LIMIT, running.failed()).await.expect(task.name);
-            assert!(matches!(why, StartError::TaskFailed(name) if name == task.name), "{why}");
+            let reason = timeout(LIMIT, running.failed()).await.expect(task.name);
+            assert!(
+                matches!(reason, StartError::TaskFailed(name) if name == task.name),
+                "{reason}"
+            );
             running.stop().await;
         }
     }
@@ -109,7 +112,7 @@ async fn a_task_that_panics_is_restarted_unless_it_is_critical() {
             }
         };
         tokio::select! {
-            why = running.failed() => panic!("{why}"),
+            reason = running.failed() => panic!("{reason}"),
             waited = timeout(LIMIT, has_restarted) => waited.expect(task.name),
         }
     }

@@ -110,8 +110,8 @@ impl<'a> Handler<'a> {
         let (response, stat) = match self.dispatch(request).await {
             Ok(reply) => reply,
             Err(Failure::Code(code)) => (Response::Error(code), None),
-            Err(Failure::Refused(code, why)) => {
-                self.service.report(self.peer.address, &why);
+            Err(Failure::Refused(code, reason)) => {
+                self.service.report(self.peer.address, &reason);
                 (Response::Error(code), None)
             }
             Err(fatal) => return Err(fatal),
@@ -190,8 +190,8 @@ impl<'a> Handler<'a> {
                 (Response::Empty, None)
             }
             Request::Unsupported { op } => {
-                let why = format!("ZooKeeper's operation {op} is not supported");
-                return Err(Failure::Refused(Code::Unimplemented, why));
+                let reason = format!("ZooKeeper's operation {op} is not supported");
+                return Err(Failure::Refused(Code::Unimplemented, reason));
             }
         })
     }

@@ -24,8 +24,8 @@ impl Handler<'_> {
         let whole = format!("{client_path}{number}");
         let path = self.resolve(&whole, true)?;
         if !mode.is_open {
-            let why = "ZooKeeper's ACLs are not supported. Use world:anyone, and Kafka's ACLs";
-            return Err(Failure::Refused(Code::InvalidAcl, why.to_owned()));
+            let reason = "ZooKeeper's ACLs are not supported. Use world:anyone, and Kafka's ACLs";
+            return Err(Failure::Refused(Code::InvalidAcl, reason.to_owned()));
         }
         let names = path::names(path);
         let bytes = data.unwrap_or_default();

@@ -17,8 +17,8 @@ pub(crate) enum Failure {
 
 impl Failure {
     /// Refuses a request that is invalid or exceeds a limit.
-    pub(crate) fn invalid(why: impl Into<String>) -> Self {
-        Self::Refused(Code::BadArguments, why.into())
+    pub(crate) fn invalid(reason: impl Into<String>) -> Self {
+        Self::Refused(Code::BadArguments, reason.into())
     }
 }
 

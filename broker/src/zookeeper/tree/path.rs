@@ -46,8 +46,9 @@ impl Area {
 /// Checks the size and the syntax of a path.
 pub(crate) fn check(path: &str) -> Result<(), Failure> {
     if path.len() > BYTES_MAX {
-        let why = format!("the path has {} bytes, but at most {BYTES_MAX} are allowed", path.len());
-        return Err(Failure::invalid(why));
+        let reason =
+            format!("the path has {} bytes, but at most {BYTES_MAX} are allowed", path.len());
+        return Err(Failure::invalid(reason));
     }
     let is_name = |name: &str| !matches!(name, "" | "." | "..") && !name.contains(char::is_control);
     match path.strip_prefix('/') {

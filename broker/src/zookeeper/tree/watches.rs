@@ -62,8 +62,9 @@ impl Watches {
             return Ok(());
         }
         if watcher.bytes + size(client_path) > CONNECTION_BYTES_MAX {
-            let why = format!("the connection's watches would exceed {CONNECTION_BYTES_MAX} bytes");
-            return Err(Failure::invalid(why));
+            let reason =
+                format!("the connection's watches would exceed {CONNECTION_BYTES_MAX} bytes");
+            return Err(Failure::invalid(reason));
         }
         watcher.bytes += size(client_path);
         watcher.watches.insert(watch.clone(), client_path.to_owned());

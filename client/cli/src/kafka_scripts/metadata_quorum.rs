@@ -141,9 +141,9 @@ const CONFIG_FILE_HINT: &str = "Is this a valid controller configuration file?";
 impl NewVoter {
     fn read(config: &Properties) -> Result<Self, JavaException> {
         let value = |key: &str| config.get(key).map(str::trim).filter(|value| !value.is_empty());
-        let needed = |key: &str, why: &str| {
+        let needed = |key: &str, reason: &str| {
             value(key)
-                .ok_or_else(|| JavaException::terse(format!("{key} {why} {CONFIG_FILE_HINT}")))
+                .ok_or_else(|| JavaException::terse(format!("{key} {reason} {CONFIG_FILE_HINT}")))
         };
         let node = needed("node.id", "not found in configuration file.")?;
         let node: i32 =
@@ -154,8 +154,8 @@ impl NewVoter {
             )));
         }
         if !value("process.roles").is_some_and(|roles| roles.contains("controller")) {
-            let why = "process.roles did not contain 'controller' in configuration file.";
-            return Err(JavaException::terse(format!("{why} {CONFIG_FILE_HINT}")));
+            let reason = "process.roles did not contain 'controller' in configuration file.";
+            return Err(JavaException::terse(format!("{reason} {CONFIG_FILE_HINT}")));
         }
         let dir = value("metadata.log.dir").or_else(|| value("log.dirs")?.split(',').next());
         let dir = dir.ok_or_else(|| {
@@ -169,8 +169,8 @@ impl NewVoter {
             let name = name.trim();
             let listed = |key| endpoint(value(key).unwrap_or_default(), name);
             listed("advertised.listeners").or_else(|| listed("listeners")).ok_or_else(|| {
-                let why = "Cannot find information about controller listener name";
-                JavaException::terse(format!("{why}: {name}"))
+                let reason = "Cannot find information about controller listener name";
+                JavaException::terse(format!("{reason}: {name}"))
             })
         });
         let endpoints = endpoints.collect::<Result<_, _>>()?;
@@ -246,9 +246,9 @@ async fn remove(
     }
     let directory = parsed.text(&DIRECTORY_ID).unwrap_or_default();
     let Some(its_directory) = directory_id(&directory) else {
-        let why = uuid_error(&directory);
+        let reason = uuid_error(&directory);
         return Err(JavaException::terse(format!(
-            "Failed to parse --controller-directory-id: {why}"
+            "Failed to parse --controller-directory-id: {reason}"
         )));
     };
     let verb = if parsed.has(&DRY_RUN) {

@@ -61,7 +61,7 @@ pub(super) fn exception(invalid: InvalidSetting) -> JavaException {
 
 /// Returns the exception that Kafka's clients throw for an invalid value.
 fn invalid_value(key: &str, value: &str, problem: &InvalidValue) -> JavaException {
-    let why = match problem {
+    let reason = match problem {
         InvalidValue::NotInteger(integer) | InvalidValue::TooLarge(integer) => {
             format!("Not a number of type {}", java_type(*integer))
         }
@@ -77,9 +77,9 @@ fn invalid_value(key: &str, value: &str, problem: &InvalidValue) -> JavaExceptio
             let class = "org.apache.kafka.common.KafkaException";
             return JavaException::new(class, "Failed to construct kafka consumer");
         }
-        InvalidValue::Unsupported(why) => (*why).to_owned(),
+        InvalidValue::Unsupported(reason) => (*reason).to_owned(),
     };
-    let message = format!("Invalid value {value} for configuration {key}: {why}");
+    let message = format!("Invalid value {value} for configuration {key}: {reason}");
     JavaException::new(CONFIG_EXCEPTION, message)
 }
 
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn errors_are_worded_as_in_kafka() {
-        for (key, value, why) in [
+        for (key, value, reason) in [
             ("linger.ms", "x", "Not a number of type LONG"),
             ("delivery.timeout.ms", "3000000000", "Not a number of type INT"),
             ("max.in.flight.requests.per.connection", "0", "Value must be at least 1"),
@@ -123,7 +123,7 @@ mod tests {
             ("acks", "2", "String must be one of: all, -1, 0, 1"),
         ] {
             let exception = producer_options(&properties(&[(key, value)])).expect_err(key);
-            let message = format!("Invalid value {value} for configuration {key}: {why}");
+            let message = format!("Invalid value {value} for configuration {key}: {reason}");
             assert_eq!(exception, JavaException::new(CONFIG_EXCEPTION, message));
         }
     }

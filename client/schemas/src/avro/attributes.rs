@@ -33,14 +33,14 @@ pub(super) fn properties(json: &Value, reserved: &[&str]) -> Properties {
     others.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
-pub(super) fn malformed(why: impl Into<String>) -> Invalid {
-    Invalid::Malformed(why.into())
+pub(super) fn malformed(reason: impl Into<String>) -> Invalid {
+    Invalid::Malformed(reason.into())
 }
 
 /// Adds the location to an error.
 pub(super) fn within(error: Invalid, part: &str, name: &str) -> Invalid {
     match error {
-        Invalid::Malformed(why) => malformed(format!("in {part} \"{name:.200}\": {why}")),
+        Invalid::Malformed(reason) => malformed(format!("in {part} \"{name:.200}\": {reason}")),
         Invalid::TooLarge(_) => error,
     }
 }

@@ -110,7 +110,7 @@ fn parse(text: &[u8]) -> Result<Schema, String> {
     }
     let text = str::from_utf8(text).map_err(|_| "the schema is not UTF-8")?;
     let source = Source { text: text.into(), is_stored: true, ..Source::default() };
-    Schema::parse(&source).map_err(|why| why.to_string())
+    Schema::parse(&source).map_err(|reason| reason.to_string())
 }
 
 fn decompress(codec: &[u8], block: &[u8], limit: usize) -> Result<Vec<u8>, String> {

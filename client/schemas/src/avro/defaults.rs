@@ -63,8 +63,8 @@ impl Check<'_> {
     fn fits(&mut self, avro_type: &Type, value: &Value, depth: usize) -> Result<bool, Invalid> {
         self.values += 1;
         if self.values > VALUES_MAX || depth > DEPTH_MAX {
-            let why = "the defaults in the schema are too large or too deep. Simplify them";
-            return Err(Invalid::TooLarge(why.into()));
+            let reason = "the defaults in the schema are too large or too deep. Simplify them";
+            return Err(Invalid::TooLarge(reason.into()));
         }
         Ok(match (&avro_type.kind, value) {
             (Kind::Null, Value::Null)

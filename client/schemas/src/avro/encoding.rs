@@ -73,7 +73,7 @@ enum Failure {
     /// A part of the value does not fit its type. The path begins at that part.
     Mismatch {
         path: Vec<String>,
-        why: String,
+        reason: String,
     },
     TooDeep,
     TooLarge,
@@ -281,8 +281,10 @@ impl Encoding<'_> {
     }
 
     /// Counts a message as work, because a union may discard many.
-    fn fail(&mut self, why: String) -> Failure {
-        self.count_bytes(why.len()).err().unwrap_or(Failure::Mismatch { path: Vec::new(), why })
+    fn fail(&mut self, reason: String) -> Failure {
+        self.count_bytes(reason.len())
+            .err()
+            .unwrap_or(Failure::Mismatch { path: Vec::new(), reason })
     }
 
     fn count_bytes(&mut self, bytes: usize) -> Result<(), Failure> {
@@ -333,10 +335,10 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Mismatch { path, why } if path.is_empty() => f.write_str(why),
-            Self::Mismatch { path, why } => {
+            Self::Mismatch { path, reason } if path.is_empty() => f.write_str(reason),
+            Self::Mismatch { path, reason } => {
                 let path: Vec<_> = path.iter().rev().map(String::as_str).collect();
-                write!(f, "at /{}: {why}", path.join("/"))
+                write!(f, "at /{}: {reason}", path.join("/"))
             }
             Self::TooDeep => write!(f, "the value is nested more than {DEPTH_MAX} levels deep"),
             Self::TooLarge => {

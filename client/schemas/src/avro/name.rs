@@ -56,8 +56,8 @@ impl fmt::Display for Name {
 
 pub(super) fn check_length(name: &str) -> Result<(), Invalid> {
     if name.len() > NAME_BYTES_MAX {
-        let why = format!("the name \"{name:.40}…\" is longer than {NAME_BYTES_MAX} bytes");
-        return Err(Invalid::TooLarge(why));
+        let reason = format!("the name \"{name:.40}…\" is longer than {NAME_BYTES_MAX} bytes");
+        return Err(Invalid::TooLarge(reason));
     }
     Ok(())
 }

@@ -33,7 +33,7 @@ pub(super) fn parse(source: &Source) -> Result<Types, Invalid> {
     let mut imported = BTreeSet::new();
     for import in &source.imports {
         let top = jackson::read(&import.text).and_then(|json| parser.any(&json, ""));
-        let top = top.map_err(|why| within(why, "the reference", &import.name))?;
+        let top = top.map_err(|reason| within(reason, "the reference", &import.name))?;
         if let Kind::Named(id) = top.kind {
             imported.insert(id);
         }
@@ -137,8 +137,9 @@ impl Parser {
             (_, empty @ None) => *empty = Some(new),
             (_, Some(old)) if old.body == new.body && old.properties == new.properties => {}
             (name, Some(_)) => {
-                let why = format!("the type \"{name}\" has two different definitions. Rename one");
-                return Err(malformed(why));
+                let reason =
+                    format!("the type \"{name}\" has two different definitions. Rename one");
+                return Err(malformed(reason));
             }
         }
         Ok(id)
@@ -149,7 +150,7 @@ impl Parser {
         let body = match text(json, "type")? {
             "enum" => {
                 properties.shift_remove("default");
-                self.enumeration(json).map_err(|why| within(why, "the enum", name.full()))?
+                self.enumeration(json).map_err(|reason| within(reason, "the enum", name.full()))?
             }
             "fixed" => fixed(json, &name)?,
             _ => self.record(json, &name)?,
@@ -170,12 +171,12 @@ impl Parser {
     }
 
     fn record(&mut self, json: &Value, name: &Name) -> Result<Body, Invalid> {
-        let in_record = |why| within(why, "the record", name.full());
+        let in_record = |reason| within(reason, "the record", name.full());
         let mut fields = Vec::new();
         for json in list(json, "fields").map_err(in_record)? {
             let field = text(json, "name").map_err(in_record)?;
             let read = self.field(json, field, name.namespace());
-            fields.push(read.map_err(|why| within(why, "the field", field))?);
+            fields.push(read.map_err(|reason| within(reason, "the field", field))?);
         }
         let positions =
             self.positions(fields.iter().map(|field| &field.name)).map_err(in_record)?;

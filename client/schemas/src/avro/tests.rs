@@ -124,8 +124,11 @@ fn a_malformed_schema_is_refused_with_the_reason() {
             "two different definitions",
         ),
     ] {
-        let why = Schema::parse(&source(text, &[])).expect_err(text);
-        assert!(matches!(&why, Invalid::Malformed(why) if why.contains(fault)), "{text}: {why}");
+        let reason = Schema::parse(&source(text, &[])).expect_err(text);
+        assert!(
+            matches!(&reason, Invalid::Malformed(reason) if reason.contains(fault)),
+            "{text}: {reason}"
+        );
     }
 }
 
@@ -258,7 +261,7 @@ fn encoding_fills_defaults_and_accepts_wrapped_branches() {
 
 #[test]
 fn a_value_that_does_not_fit_is_refused_with_its_path() {
-    for (text, value, why) in [
+    for (text, value, reason) in [
         (CHAIN, json!({"a": {"b": 1}}), "at /a/b: the schema has no such field. Use a"),
         (ORDER, json!({"id": 1}), "at /price: the field is missing, and has no default"),
         (ORDER, json!({"id": 1.5}), "at /id: expected long, but found 1.5"),
@@ -270,7 +273,7 @@ fn a_value_that_does_not_fit_is_refused_with_its_path() {
         (r#"["int","boolean"]"#, json!("x"), r#"expected [int, boolean], but found "x""#),
         (r#""int""#, json!(1_i64 << 31), "expected int, but found 2147483648"),
     ] {
-        assert_eq!(schema(text).encode(&value), Err(why.into()));
+        assert_eq!(schema(text).encode(&value), Err(reason.into()));
     }
 }
 
@@ -287,7 +290,10 @@ fn a_time_is_refused_if_a_part_of_it_would_be_lost() {
         ("int", "date", "1970-01-01T12:00:00"),
     ] {
         let parsed = schema(&json!({"type": avro_type, "logicalType": name}).to_string());
-        assert!(parsed.encode(&json!(text)).is_err_and(|why| why.contains("such as")), "{text}");
+        assert!(
+            parsed.encode(&json!(text)).is_err_and(|reason| reason.contains("such as")),
+            "{text}"
+        );
     }
 }
 
@@ -303,7 +309,7 @@ fn container_files_are_decoded_with_every_codec() {
 #[test]
 fn hostile_values_exhaust_neither_the_stack_nor_the_memory() {
     on_small_stack(|| {
-        let is_too_deep = |why: String| why.starts_with("the value is nested more than");
+        let is_too_deep = |reason: String| reason.starts_with("the value is nested more than");
         assert!(schema(&record("A", &[r#"a: "A""#])).decode(b"").is_err_and(is_too_deep));
         assert!(schema(CHAIN).decode(&[2; 1000]).is_err_and(is_too_deep));
         let nested = |levels| (0..levels).fold(Value::Null, |inner, _| json!({"a": inner}));
@@ -329,8 +335,8 @@ fn types_that_double_at_each_level_are_limited() {
     };
     let levels: Vec<_> = (0..40).map(level).collect();
     let doubling = Schema::parse(&source(r#""T39""#, &levels)).expect("stored defaults");
-    assert!(doubling.decode(b"").is_err_and(|why| why.contains("too large")));
-    assert!(doubling.encode(&json!({})).is_err_and(|why| why.contains("too large")));
+    assert!(doubling.decode(b"").is_err_and(|reason| reason.contains("too large")));
+    assert!(doubling.encode(&json!({})).is_err_and(|reason| reason.contains("too large")));
     assert_eq!(
         doubling.check_reading(&doubling, Policy::Strict, &mut Steps::new(1000)),
         Ok(vec![])
@@ -398,7 +404,9 @@ fn a_type_reference_that_would_change_its_meaning_is_accepted_only_in_stored_sch
     let bare = r#"a: {"type":"fixed","name":"X","namespace":"","size":1}"#;
     let qualified = r#"b: {"type":"fixed","name":"X","size":2}"#;
     let new = source(&record("n.R", &[bare, qualified, r#"c: ".X""#]), &[]);
-    assert!(matches!(Schema::parse(&new), Err(Invalid::Malformed(why)) if why.contains("\"n.X\"")));
+    assert!(
+        matches!(Schema::parse(&new), Err(Invalid::Malformed(reason)) if reason.contains("\"n.X\""))
+    );
     assert!(Schema::parse(&Source { is_stored: true, ..new }).is_ok());
     schema(&record("n.R", &[bare, qualified, r#"c: "X""#]));
     schema(&record("n.R", &[bare, r#"c: ".X""#]));

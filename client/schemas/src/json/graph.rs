@@ -43,9 +43,9 @@ impl Graph {
                      {WEIGHT_MAX} values in their keywords"
                 )));
             }
-            let node = reader.read(location).map_err(|why| {
+            let node = reader.read(location).map_err(|reason| {
                 let text = location.value.to_string();
-                Invalid::Malformed(format!("{why}, in the schema {}", excerpt(&text)))
+                Invalid::Malformed(format!("{reason}, in the schema {}", excerpt(&text)))
             })?;
             weight += node.weight;
             nodes.push(node);

@@ -69,7 +69,7 @@ fn a_malformed_schema_is_refused_with_the_reason() {
     ] {
         let result = Schema::parse(&source(text));
         assert!(
-            matches!(&result, Err(Invalid::Malformed(why)) if why.contains(expected)),
+            matches!(&result, Err(Invalid::Malformed(reason)) if reason.contains(expected)),
             "{text}: {result:?}"
         );
     }
@@ -232,8 +232,8 @@ fn encoding_follows_the_draft_and_names_the_failing_path() {
     ] {
         let schema = parse(&schema);
         assert_eq!(schema.decode(&schema.encode(&valid).expect("it is valid")), Ok(valid));
-        let why = schema.encode(&invalid).expect_err("it is invalid");
-        assert!(why.contains(&format!(" at {path}: ")), "{why}");
+        let reason = schema.encode(&invalid).expect_err("it is invalid");
+        assert!(reason.contains(&format!(" at {path}: ")), "{reason}");
         assert_eq!(schema.decode(invalid.to_string().as_bytes()), Ok(invalid));
     }
 }
@@ -256,7 +256,7 @@ fn long_chains_and_exponential_unions_are_compared_but_not_validated() {
                 try_reasons(&reader, &writer, Policy::Strict).map(|reasons| reasons.len()),
                 Ok(1)
             );
-            assert!(reader.encode(&Value::Null).is_err_and(|why| why.contains("is too")));
+            assert!(reader.encode(&Value::Null).is_err_and(|reason| reason.contains("is too")));
         }
         let cycle = Source { is_stored: true, ..source(r##"{"$ref": "#"}"##) };
         assert!(Schema::parse(&cycle).expect("it is stored").encode(&Value::Null).is_err());
@@ -276,16 +276,16 @@ fn the_deepest_schemas_and_values_fit_the_stack() {
         ));
         assert!(
             deep.encode(&nest(99, json!(1), |inner| json!({"a": inner})))
-                .is_err_and(|why| why.contains("want null"))
+                .is_err_and(|reason| reason.contains("want null"))
         );
         let longest =
             parse(&chain(98, |next| json!({"$ref": next["$ref"]}), json!({"type": "null"})));
-        assert!(longest.encode(&json!(1)).is_err_and(|why| why.contains("want null")));
+        assert!(longest.encode(&json!(1)).is_err_and(|reason| reason.contains("want null")));
         let recursive = parse(&json!({"type": "object", "additionalProperties": {"$ref": "#"}}));
         assert!(
             recursive
                 .encode(&nest(49, json!(1), |inner| json!({"a": inner})))
-                .is_err_and(|why| why.contains("want object"))
+                .is_err_and(|reason| reason.contains("want object"))
         );
         let deepest = parse(&nest(126, json!({}), |inner| json!({"items": inner})));
         assert!(deepest.encode(&json!([])).is_ok());
@@ -341,7 +341,7 @@ fn only_a_stored_schema_may_have_a_cycle_that_consumes_no_value() {
         chain(3000, |next| json!({"allOf": [next]}), root.clone()),
     ] {
         let new = source(&schema.to_string());
-        assert!(Schema::parse(&new).is_err_and(|why| why.to_string().contains("cycle")));
+        assert!(Schema::parse(&new).is_err_and(|reason| reason.to_string().contains("cycle")));
         assert!(Schema::parse(&Source { is_stored: true, ..new }).is_ok());
     }
 }

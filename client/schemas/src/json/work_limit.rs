@@ -32,9 +32,9 @@ impl<'a> WorkLimit<'a> {
     }
 
     fn take(&mut self, steps: usize) -> Result<(), &'static str> {
-        let why = "the validation of the value is too costly. Send a smaller value, or simplify \
+        let reason = "the validation of the value is too costly. Send a smaller value, or simplify \
              the schema's unions";
-        self.steps_left = self.steps_left.checked_sub(steps).ok_or(why)?;
+        self.steps_left = self.steps_left.checked_sub(steps).ok_or(reason)?;
         Ok(())
     }
 

@@ -94,17 +94,19 @@ fn parse_text(name: &str, text: &str, size: &mut Size) -> Result<FileDescriptorP
             return unsupported_syntax("editions");
         }
         // Only this form has the line and the column. The library has one message for two errors.
-        let why = format!("{error:?}")
+        let reason = format!("{error:?}")
             .replace("invalid group name", "invalid path of an import, or name of a group");
         malformed(
-            why.strip_prefix(ROOT).map_or_else(|| why.clone(), |rest| format!("schema{rest}")),
+            reason
+                .strip_prefix(ROOT)
+                .map_or_else(|| reason.clone(), |rest| format!("schema{rest}")),
         )
     })
 }
 
 fn decode(bytes: &[u8], size: &mut Size) -> Result<FileDescriptorProto, Invalid> {
-    let invalid = |why| {
-        malformed(format!("the schema is neither source text nor a descriptor in base64: {why}"))
+    let invalid = |reason| {
+        malformed(format!("the schema is neither source text nor a descriptor in base64: {reason}"))
     };
     let mut budget = Budget::default();
     budget.take_encoded(&FileDescriptorProto::default().descriptor(), bytes, 0).map_err(invalid)?;

@@ -75,8 +75,8 @@ impl Schema {
 }
 
 /// Refuses a schema. The reason may quote the schema, so its length is limited.
-fn malformed(why: impl std::fmt::Display) -> Invalid {
-    Invalid::Malformed(why.to_string().chars().take(1000).collect())
+fn malformed(reason: impl std::fmt::Display) -> Invalid {
+    Invalid::Malformed(reason.to_string().chars().take(1000).collect())
 }
 
 /// Returns the full name of `name` in a package or a message.

@@ -93,8 +93,8 @@ pub(super) fn check_encoded(pool: &DescriptorPool, file: &[u8]) -> Result<(), In
         return Ok(());
     };
     let mut budget = Budget::default();
-    budget.take_encoded(&descriptor, file, 0).map_err(|why| {
-        malformed(format!("the descriptor's options cannot be decoded: {why}. Simplify them"))
+    budget.take_encoded(&descriptor, file, 0).map_err(|reason| {
+        malformed(format!("the descriptor's options cannot be decoded: {reason}. Simplify them"))
     })?;
     Size::default().add_tokens(budget.values() + budget.packed_items())
 }

@@ -229,8 +229,8 @@ fn a_refusal_says_why() {
         ("package google.protobuf; message FileOptions {}", "built in"),
         ("abcd", "neither"),
     ];
-    for (text, why) in cases {
-        assert!(refusal(text).to_string().contains(why), "{text}: {}", refusal(text));
+    for (text, reason) in cases {
+        assert!(refusal(text).to_string().contains(reason), "{text}: {}", refusal(text));
     }
 }
 
@@ -347,7 +347,7 @@ fn invalid_values_are_refused() {
     assert_eq!(schema.decode(&[0, 8, 1, 16, 5]), Err("the schema of A has no field 2".into()));
     for at in ["2026-01-02T03:04:05.0123456789Z", "2016-12-31T23:59:60Z"] {
         let encoded = parse(ORDER).encode(&json!({ "at": at }), None);
-        assert!(encoded.is_err_and(|why| why.starts_with("the timestamp")), "{at}");
+        assert!(encoded.is_err_and(|reason| reason.starts_with("the timestamp")), "{at}");
     }
 }
 
@@ -472,14 +472,14 @@ fn deep_and_long_custom_options_are_refused() {
     let text =
         format!("{header} option (n){} = {{ {open} v: [{ones}1] {close} }};", ".n".repeat(30));
     parse(&compiled(30, 100));
-    for (text, why) in [
+    for (text, reason) in [
         (compiled(90, 50_000), "64 levels of nesting"),
         (compiled(0, 400_000), "tokens"),
         (compiled(60, 50_000), "bytes in its normalized text"),
         (text, "bytes in its normalized text"),
     ] {
         let refusal = refusal(&text).to_string();
-        assert!(refusal.contains(why), "{refusal}");
+        assert!(refusal.contains(reason), "{refusal}");
     }
 }
 

@@ -99,6 +99,6 @@ impl Sender {
 
 /// The error for records that follow a lost one in the same transaction.
 fn lost_in_transaction() -> Error {
-    let why = Some("earlier records were lost, so the transaction must be aborted");
-    Error::refused("write a record", ErrorCode::TransactionAbortable, why)
+    let reason = Some("earlier records were lost, so the transaction must be aborted");
+    Error::refused("write a record", ErrorCode::TransactionAbortable, reason)
 }

@@ -207,8 +207,8 @@ impl State {
 }
 
 fn aborted() -> Error {
-    let why = Some("the transaction was aborted");
-    Error::refused("write a record", ErrorCode::TransactionAbortable, why)
+    let reason = Some("the transaction was aborted");
+    Error::refused("write a record", ErrorCode::TransactionAbortable, reason)
 }
 
 /// Returns whether another producer has taken over the transactional id, or this producer is not

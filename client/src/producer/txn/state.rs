@@ -233,7 +233,7 @@ impl Transaction {
 
     fn refusal(&self, what: &str) -> Error {
         match &self.phase {
-            Phase::Lost(why) => why.clone(),
+            Phase::Lost(reason) => reason.clone(),
             _ => Error::Invalid(what.into()),
         }
     }
@@ -243,8 +243,8 @@ impl Transaction {
 /// caller that got a retriable error, such as a timeout, would retry the commit forever.
 fn non_retriable(error: &Error) -> Error {
     if error.is_retriable() {
-        let why = error.to_string();
-        Error::refused("commit the transaction", ErrorCode::TransactionAbortable, Some(&why))
+        let reason = error.to_string();
+        Error::refused("commit the transaction", ErrorCode::TransactionAbortable, Some(&reason))
     } else {
         error.clone()
     }

@@ -112,9 +112,9 @@ impl Batch {
             Some((first, last)) => match i32::try_from(offset.saturating_sub(first)) {
                 Ok(delta) if offset > last => (first, delta),
                 _ => {
-                    let why =
+                    let reason =
                         format!("a compressed message has offset {offset} after offset {last}");
-                    return Err(invalid(why));
+                    return Err(invalid(reason));
                 }
             },
         };

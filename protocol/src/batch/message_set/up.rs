@@ -105,8 +105,8 @@ pub(super) fn decompress_wrapper(
 ) -> Result<Option<Bytes>, Rejected> {
     let Message { format, compression, value, .. } = *wrapper;
     if compression == Compression::Zstd {
-        let why = "zstd requires record format 2";
-        return Err(rejected(ErrorCode::UnsupportedCompressionType, why));
+        let reason = "zstd requires record format 2";
+        return Err(rejected(ErrorCode::UnsupportedCompressionType, reason));
     }
     match format.decompress(compression, value.unwrap_or_default(), limit) {
         Ok(inner) => Ok(Some(inner)),

@@ -158,7 +158,7 @@ fn only_the_loss_of_guaranteed_records_is_reported() {
     let misplaced = good().acknowledged(ONCE, 1, 0).all_read();
     assert_eq!(misplaced.violated(), ["no acknowledged record is lost"]);
     let given_up =
-        good().then(Event::SendFailed { record_id: record_id(ONCE, 2), why: "late".into() });
+        good().then(Event::SendFailed { record_id: record_id(ONCE, 2), reason: "late".into() });
     assert_eq!(given_up.all_read().violated(), [""; 0]);
     let before_power_cut =
         good().acknowledged(UNTIL_POWER_CUT, 0, 3).then(Event::UnsyncedLost("sapwood"));

@@ -59,12 +59,14 @@ pub(in crate::sim) async fn write_while(
                                 }
                                 Event::Acknowledged { record_id, partition, offset }
                             }
-                            Err(error) => Event::SendFailed { record_id, why: error.to_string() },
+                            Err(error) => {
+                                Event::SendFailed { record_id, reason: error.to_string() }
+                            }
                         });
                     });
                 }
                 Err(error) => {
-                    world.log_event(Event::SendFailed { record_id, why: error.to_string() })
+                    world.log_event(Event::SendFailed { record_id, reason: error.to_string() })
                 }
             }
         }

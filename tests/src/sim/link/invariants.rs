@@ -112,12 +112,12 @@ fn awaits_retries(world: &World) -> bool {
 /// timeout, so none may fail.
 pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
     let failed = evidence.events.iter().filter_map(|timed| match &timed.event {
-        Event::SendFailed { record_id, why }
+        Event::SendFailed { record_id, reason }
             if evidence.guarantees.contains_key(&record_id.writer) =>
         {
             Some(Violation {
                 guarantee: "no write fails during a migration",
-                found: format!("{record_id}: {why}"),
+                found: format!("{record_id}: {reason}"),
             })
         }
         _ => None,
@@ -136,9 +136,9 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let stopped = pair.linked(METRICS).and_then(|topic| topic.stopped);
         let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
             || metrics().any(|topic_partition| source.durability.has_restarted(&topic_partition));
-        if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
+        if let Some(reason) = stopped.as_ref().filter(|_| !has_lost) {
             here.record_violation(format!(
-                "the copy of the metrics topic has stopped without a cause: {why}"
+                "the copy of the metrics topic has stopped without a cause: {reason}"
             ));
         }
         let all: Vec<_> = events(EVENTS).chain(metrics().filter(|_| stopped.is_none())).collect();

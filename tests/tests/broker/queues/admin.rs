@@ -76,7 +76,7 @@ async fn a_new_partition_is_read_from_its_start() {
 #[tokio::test]
 async fn settings_stay_within_the_limits_of_the_broker() {
     let queue = Queue::start(&[]).await;
-    for (setting, why) in [
+    for (setting, reason) in [
         (
             ("share.delivery.count.limit", "1001"),
             "at most 1000 (the broker's group.share.max.delivery.count.limit)",
@@ -85,9 +85,10 @@ async fn settings_stay_within_the_limits_of_the_broker() {
         (("share.auto.offset.reset", "by_duration:1h"), "by_duration:PnDTnHnMn.nS"),
         (("share.delivery.delay.ms", "90000000"), "share.delivery.delay.max.ms"),
     ] {
-        let refused = queue.set(&[setting]).await.expect_err(why);
+        let refused = queue.set(&[setting]).await.expect_err(reason);
         assert!(
-            refused.code() == Some(ErrorCode::InvalidConfig) && refused.to_string().contains(why),
+            refused.code() == Some(ErrorCode::InvalidConfig)
+                && refused.to_string().contains(reason),
             "{refused}"
         );
     }

@@ -12,7 +12,8 @@ const DROP: (&str, &str) = ("errors.deadletterqueue.on.failure", "drop");
 const MISSING: &str = "__dlq.errors.content.missing";
 
 async fn await_blocker(queue: &Queue, text: &str) -> String {
-    let find = async || queue.describe().await.blockers.into_iter().find(|why| why.contains(text));
+    let find =
+        async || queue.describe().await.blockers.into_iter().find(|reason| reason.contains(text));
     wait::until_async(text, LIMIT, async || find().await.is_some()).await.expect("it is given");
     find().await.expect("it lasts")
 }
@@ -97,7 +98,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     .await;
     queue.run("topic create dlq.plain");
     queue.run("topic create dlq.latest -c errors.deadletterqueue.group.enable=true -c cleanup.policy=compact");
-    for (topic, why) in [
+    for (topic, reason) in [
         ("other", "must begin with dlq."),
         ("__x", "must not begin with __"),
         ("dlq.plain", "group.enable=true"),
@@ -105,7 +106,7 @@ async fn the_dead_letter_topic_must_be_allowed_and_may_be_created() {
     ] {
         let refused =
             queue.set(&[("errors.deadletterqueue.topic.name", topic)]).await.expect_err(topic);
-        assert!(refused.to_string().contains(why), "{refused}");
+        assert!(refused.to_string().contains(reason), "{refused}");
     }
     queue.set(&[("errors.deadletterqueue.topic.name", DEAD_LETTERS)]).await.expect("it is allowed");
     queue.write(1);
@@ -143,9 +144,9 @@ async fn a_dead_letter_that_is_too_large_waits_for_a_higher_limit_while_others_p
     let queue = start_with_small_limit(&[&large, b"small"]).await;
     let _ada = reject(&queue, 0..2);
     assert_eq!(queue.dead_letters(1).await[0].value.as_deref(), Some(&b"small"[..]));
-    let why = await_blocker(&queue, "max.message.bytes=2000").await;
-    let size = why.strip_prefix("The dead letter of offset 0 has ").expect(&why);
-    let size: usize = size.split(' ').next().and_then(|it| it.parse().ok()).expect(&why);
+    let reason = await_blocker(&queue, "max.message.bytes=2000").await;
+    let size = reason.strip_prefix("The dead letter of offset 0 has ").expect(&reason);
+    let size: usize = size.split(' ').next().and_then(|it| it.parse().ok()).expect(&reason);
     assert_eq!(queue.progress().await.0, Some(0));
     queue.run(&format!("topic alter dlq.jobs -c max.message.bytes={size}"));
     assert_eq!(queue.dead_letters(2).await[1].value.as_deref(), Some(&large[..]));

@@ -83,7 +83,7 @@ async fn a_group_reads_no_further_than_it_can_track() {
     ada.assert_idle();
     let is_full = async || {
         ada.assert_idle();
-        queue.describe().await.blockers.iter().any(|why| why.contains("waiting.records=100"))
+        queue.describe().await.blockers.iter().any(|reason| reason.contains("waiting.records=100"))
     };
     wait::until_async("the limit", LIMIT, is_full).await.expect("it is reached");
     assert_eq!(queue.describe().await.waiting, 100);

@@ -293,8 +293,8 @@ fn a_broker_does_not_start_without_its_audit_log() {
         let started = Sapwood::start_with(|properties| {
             properties.set(key, value);
         });
-        let why = format!("{:#}", started.expect_err(value));
-        assert!(why.contains("cannot write the audit log"), "{why}");
+        let reason = format!("{:#}", started.expect_err(value));
+        assert!(reason.contains("cannot write the audit log"), "{reason}");
     }
 }
 

@@ -24,9 +24,9 @@ fn release(broker: &Sapwood, flags: &[&str]) -> CmdOutput {
     CmdOutput::by_sapwood(&words).expect("the command runs")
 }
 
-fn refuses(broker: &Sapwood, kafka: &str, why: &str) {
+fn refuses(broker: &Sapwood, kafka: &str, reason: &str) {
     let output = release(broker, &["--kafka", kafka]);
-    assert!(output.code != Some(0) && output.err.contains(why), "{output:?}");
+    assert!(output.code != Some(0) && output.err.contains(reason), "{output:?}");
 }
 
 /// Releases a stopped node, and returns the path of its snapshot.

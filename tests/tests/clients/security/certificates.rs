@@ -81,8 +81,11 @@ fn check(key_store: &Path, change: impl FnOnce(&mut Properties)) -> CmdOutput {
     if checked.code != Some(0) {
         let started =
             CmdOutput::by_sapwood(&["server", "start", "--config", &file]).expect("sapwood runs");
-        let why = checked.err.lines().find_map(|line| line.strip_prefix("  why: "));
-        assert!(why.is_some_and(|why| started.err.contains(why)), "{checked:?} {started:?}");
+        let reason = checked.err.lines().find_map(|line| line.strip_prefix("  why: "));
+        assert!(
+            reason.is_some_and(|reason| started.err.contains(reason)),
+            "{checked:?} {started:?}"
+        );
         assert_eq!((checked.code, started.code), (Some(2), Some(2)));
     }
     checked
@@ -122,15 +125,15 @@ fn a_certificate_that_other_nodes_would_reject_prevents_the_start() {
             .set("ssl.truststore.location", &text(&openssl.path("ca.pem")))
             .set("controller.quorum.bootstrap.servers", "127.0.0.1:1,127.0.0.1:2");
     };
-    for (extension, why) in [
+    for (extension, reason) in [
         ("basicConstraints=CA:FALSE", "a host name in the CN is not accepted"),
         ("subjectAltName=DNS:elsewhere", "its certificate is for another host"),
     ] {
         let key_store = openssl.sign("/CN=127.0.0.1", Some(extension));
         let refused = check(&key_store, in_a_cluster);
-        assert!(refused.code == Some(2) && refused.err.contains(why), "{refused:?}");
+        assert!(refused.code == Some(2) && refused.err.contains(reason), "{refused:?}");
         let for_clients = check(&key_store, |_| {});
-        assert!(for_clients.code == Some(0) && for_clients.err.contains(why), "{for_clients:?}");
+        assert!(for_clients.code == Some(0) && for_clients.err.contains(reason), "{for_clients:?}");
         let unchecked = check(&key_store, |properties| {
             in_a_cluster(properties);
             properties.set("ssl.endpoint.identification.algorithm", "");

@@ -204,7 +204,7 @@ fn reject_one(queue: &Queue) -> Worker {
 /// Waits until the leader gives this reason for keeping the dead letter of the first record.
 async fn await_refusal(queue: &Queue, reason: &str) {
     let is_explained =
-        async || queue.describe().await.blockers.iter().any(|why| why.contains(reason));
+        async || queue.describe().await.blockers.iter().any(|cause| cause.contains(reason));
     wait::until_async(reason, LIMIT, is_explained).await.expect("the leader gives it");
     assert_eq!(queue.progress().await, (Some(0), Some(1)), "the record waits");
 }

@@ -54,9 +54,9 @@ impl OperatedQueue {
     }
 
     #[track_caller]
-    fn refuses(&self, words: &str, code: i32, why: &str) {
+    fn refuses(&self, words: &str, code: i32, reason: &str) {
         let output = self.try_run(words);
-        assert!(output.code == Some(code) && output.err.contains(why), "{words}: {output:?}");
+        assert!(output.code == Some(code) && output.err.contains(reason), "{words}: {output:?}");
     }
 
     /// Replays, and returns the numbers of replayed, skipped, failed and remaining dead letters,

@@ -64,7 +64,7 @@ async fn a_full_disk_accepts_acknowledgements_and_keeps_dead_letters_waiting() {
     ada.acknowledge(0..1, AcknowledgeType::Accept);
     ada.acknowledge(1..2, AcknowledgeType::Reject);
     let is_explained =
-        async || queue.describe().await.blockers.iter().any(|why| why.contains("is full"));
+        async || queue.describe().await.blockers.iter().any(|reason| reason.contains("is full"));
     wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
     queue.run("cluster config set storage.min.free.bytes=0 --broker 1");
     queue.dead_letters(1).await;
@@ -117,7 +117,12 @@ async fn the_copy_of_a_link_gets_no_dead_letters() {
     ada.take(1);
     ada.acknowledge(0..1, AcknowledgeType::Reject);
     let is_explained = async || {
-        queue.describe().await.blockers.iter().any(|why| why.contains("is the copy of a link"))
+        queue
+            .describe()
+            .await
+            .blockers
+            .iter()
+            .any(|reason| reason.contains("is the copy of a link"))
     };
     wait::until_async("the reason", LIMIT, is_explained).await.expect("the leader gives it");
     assert_eq!(queue.describe().await.archiving, 1);

@@ -81,7 +81,7 @@ impl Fixture {
             assert_eq!(self.leader().await, Some(1), "the partition has moved at once");
             let queues = self.client.admin().describe_queues(GROUP).await.expect("the queues");
             let mut blockers = queues.items.iter().flat_map(|it| &it.1.blockers);
-            blockers.any(|why| why.contains("group.share.handover.timeout.ms"))
+            blockers.any(|reason| reason.contains("group.share.handover.timeout.ms"))
         };
         wait::until_async("the pause", LIMIT, is_paused).await.expect("the leader explains it");
     }

@@ -83,7 +83,12 @@ async fn a_window_stops_growing_when_its_tenant_has_no_headroom() {
     }
     let is_stopped = async || {
         ada.assert_idle();
-        queue.describe().await.blockers.iter().any(|why| why.contains("client.memory.max.bytes"))
+        queue
+            .describe()
+            .await
+            .blockers
+            .iter()
+            .any(|reason| reason.contains("client.memory.max.bytes"))
     };
     wait::until_async("the limit", LIMIT, is_stopped).await.expect("it is reached");
 }

@@ -197,7 +197,9 @@ fn an_extension_beyond_its_limit_is_refused() {
     let request = DescribeLinks { name: Some("x".repeat(1 << 20)) };
     let refused = RawClient::connect(broker.address()).call(0, &request);
     assert_eq!(refused.error_code, ErrorCode::InvalidRequest.code());
-    assert!(refused.error_message.is_some_and(|why| why.as_str().contains("at most 1048576")));
+    assert!(
+        refused.error_message.is_some_and(|reason| reason.as_str().contains("at most 1048576"))
+    );
 
     let request = DescribeBacklogs { groups: vec![String::new(); 120_001] };
     let refused = RawClient::connect(broker.address()).call(0, &request);

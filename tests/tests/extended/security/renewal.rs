@@ -93,9 +93,9 @@ fn steps_keep_modes_and_other_authorities_and_are_refused_out_of_order() {
         let words = format!("server secure {} {flags}", text(dir.path()));
         CmdOutput::by_sapwood(&Vec::from_iter(words.split(' '))).expect("sapwood runs")
     };
-    let refuses = |flags: &str, why: &str| {
+    let refuses = |flags: &str, reason: &str| {
         let output = secure(flags);
-        assert!(output.code != Some(0) && output.err.contains(why), "{output:?}");
+        assert!(output.code != Some(0) && output.err.contains(reason), "{output:?}");
     };
     let run_ok = |flags: &str| assert_eq!(secure(flags).code, Some(0), "{flags}");
     refuses("--renew", "has no files of brokers");

@@ -30,9 +30,9 @@ fn run_ok(cluster: &Cluster, words: &str) -> CmdOutput {
     output
 }
 
-fn assert_refused(cluster: &Cluster, words: &str, why: &str) {
+fn assert_refused(cluster: &Cluster, words: &str, reason: &str) {
     let output = run(cluster, words);
-    assert!(output.code != Some(0) && output.err.contains(why), "{words}: {output:?}");
+    assert!(output.code != Some(0) && output.err.contains(reason), "{words}: {output:?}");
 }
 
 fn json(cluster: &Cluster, words: &str) -> Value {

@@ -102,9 +102,9 @@ fn recover_quorum(broker: &Sapwood, flags: &[&str]) -> CmdOutput {
     CmdOutput::by_sapwood(&words).expect("the command runs")
 }
 
-fn refuses_recovery(broker: &Sapwood, why: &str) {
+fn refuses_recovery(broker: &Sapwood, reason: &str) {
     let output = recover_quorum(broker, &["--execute"]);
-    assert!(output.code == Some(1) && output.err.contains(why), "{output:?}");
+    assert!(output.code == Some(1) && output.err.contains(reason), "{output:?}");
 }
 
 fn new_producer_id(broker: &Sapwood) -> i64 {

@@ -205,8 +205,8 @@ fn if_one_node_does_not_support_a_feature_none_of_the_requested_features_change(
         known: vec![(NodeId(1), vec![known(2)]), (NodeId(7), vec![known(1)])],
     };
     let refusal = harness.call(request.clone()).expect_err("node 7 is older");
-    let why = "feature group.version cannot be set to level 2: node 7 supports levels 0 to 1";
-    assert_eq!(refusal.message, why);
+    let reason = "feature group.version cannot be set to level 2: node 7 supports levels 0 to 1";
+    assert_eq!(refusal.message, reason);
     assert!(harness.log.is_empty(), "either all features change or none");
     request.known[1].1 = vec![known(2)];
     assert_eq!(harness.call(request), Ok(()));

@@ -75,7 +75,8 @@ fn the_limit_for_new_partitions_applies_to_the_whole_request() {
         |name: &&str| MorePartitions { name: (*name).into(), count: 5_001, assignments: None };
     let topics = names.iter().map(more).collect();
     let reply = harness.call(CreatePartitions { topics, validate_only: false });
-    let codes: Vec<_> = reply.into_iter().map(|grown| grown.err().map(|why| why.code)).collect();
+    let codes: Vec<_> =
+        reply.into_iter().map(|grown| grown.err().map(|reason| reason.code)).collect();
     assert_eq!(codes, [None, None, Some(ErrorCode::PolicyViolation)]);
 }
 

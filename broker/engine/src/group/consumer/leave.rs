@@ -83,13 +83,13 @@ impl Coordinator {
         &mut self,
         id: &GroupId,
         member: &MemberId,
-        why: &str,
+        reason: &str,
         out: &mut Out<Self>,
     ) -> bool {
         let group = self.stored.consumer_group(id);
         let is_known = group.is_some_and(|group| group.members.contains_key(member));
         if is_known {
-            tracing::info!(group = %id, %member, why, "removing a member");
+            tracing::info!(group = %id, %member, reason, "removing a member");
             self.remove_consumers(id, std::slice::from_ref(member), out);
         }
         is_known

@@ -49,14 +49,14 @@ impl ShareHeartbeat {
     fn check(&self) -> Result<(), ApiError> {
         let Self { caller, epoch, rack, topics } = self;
         caller.check(rack.iter().chain(topics.iter().flatten()).map(|text| text.as_str()))?;
-        let why = if *epoch < -1 || (*epoch == 0 && topics.as_ref().is_none_or(Vec::is_empty)) {
+        let reason = if *epoch < -1 || (*epoch == 0 && topics.as_ref().is_none_or(Vec::is_empty)) {
             "A member joins with epoch 0 and its topics, and leaves with epoch -1.".into()
         } else if caller.member.len() > MEMBER_ID_MAX {
             format!("A member id has at most {MEMBER_ID_MAX} characters.")
         } else {
             return Ok(());
         };
-        Err(ApiError::new(ErrorCode::InvalidRequest, why))
+        Err(ApiError::new(ErrorCode::InvalidRequest, reason))
     }
 }
 

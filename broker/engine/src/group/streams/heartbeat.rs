@@ -291,15 +291,15 @@ fn validate(
         .as_ref()
         .is_some_and(|topology| topology_items(topology) > TOPOLOGY_ITEMS_MAX)
     {
-        let why = format!("A topology lists at most {TOPOLOGY_ITEMS_MAX} topics and settings.");
-        return Err(ApiError::new(ErrorCode::StreamsInvalidTopology, why));
+        let reason = format!("A topology lists at most {TOPOLOGY_ITEMS_MAX} topics and settings.");
+        return Err(ApiError::new(ErrorCode::StreamsInvalidTopology, reason));
     }
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let reported = lists
         .iter()
         .all(|list| list.is_some())
         .then(|| lists.map(|list| tasks(list.as_deref().unwrap_or_default())));
-    let why = match request.member_epoch {
+    let reason = match request.member_epoch {
         ..STATIC_LEAVE_EPOCH => "The member epoch is invalid.",
         STATIC_LEAVE_EPOCH if request.instance_id.is_none() => {
             "Only a static member can leave with epoch -2."
@@ -316,7 +316,7 @@ fn validate(
         }
         _ => return request.topology.iter().try_for_each(topics::check).map(|()| reported),
     };
-    Err(ApiError::new(ErrorCode::InvalidRequest, why))
+    Err(ApiError::new(ErrorCode::InvalidRequest, reason))
 }
 
 /// Refuses tags and task offsets that are too many for the group.
@@ -398,8 +398,8 @@ fn store_member(
             draft.members.len() > usize::from(draft.members.contains_key(&caller.member));
         match draft.work().filter(|_| has_others) {
             Some(known) if sent.epoch >= known.epoch && sent != known => {
-                let why = "The topology differs from that of the running members. Stop all of them first.";
-                return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+                let reason = "The topology differs from that of the running members. Stop all of them first.";
+                return Err(ApiError::new(ErrorCode::InvalidRequest, reason));
             }
             Some(_) => {}
             None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),

@@ -30,7 +30,7 @@ pub(super) fn response(
     is_delayed: bool,
     sent: Option<Assignment>,
 ) -> StreamsGroupHeartbeatResponse {
-    let status = |status_code, why: &str| Status { status_code, status_detail: text(why) };
+    let status = |status_code, reason: &str| Status { status_code, status_detail: text(reason) };
     let is_stale =
         group.work().is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
     let statuses = [

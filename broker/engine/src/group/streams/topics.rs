@@ -56,8 +56,8 @@ fn internal(subtopology: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
     subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics)
 }
 
-fn invalid(why: impl Into<String>) -> ApiError {
-    ApiError::new(ErrorCode::StreamsInvalidTopology, why)
+fn invalid(reason: impl Into<String>) -> ApiError {
+    ApiError::new(ErrorCode::StreamsInvalidTopology, reason)
 }
 
 /// Checks the length of each id of a subtopology in a request.
@@ -101,8 +101,8 @@ pub(super) fn check(topology: &Topology) -> Result<(), ApiError> {
         };
         let mut groups = subtopology.copartition_groups.iter();
         if !subtopology.source_topic_regex.is_empty() {
-            let why = "Regular expressions for source topics are not supported.";
-            return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+            let reason = "Regular expressions for source topics are not supported.";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, reason));
         } else if let Some(name) =
             names.find(|name| TopicName::new(name).ok().is_none_or(|name| name.is_internal()))
         {
@@ -160,10 +160,10 @@ fn count_partitions(subtopologies: &[Subtopology], image: &Image) -> Result<Layo
     }
     layout.counts.extend(external().filter_map(|name| Some((name.clone(), existing(name)?))));
     layout.derive_repartitions(subtopologies)?;
-    if let Some(why) =
+    if let Some(reason) =
         subtopologies.iter().find_map(|subtopology| layout.copartition(subtopology).err())
     {
-        return Ok(layout.failed(INCORRECTLY_PARTITIONED_TOPICS, &why));
+        return Ok(layout.failed(INCORRECTLY_PARTITIONED_TOPICS, &reason));
     }
     let external = BTreeSet::from_iter(external());
     for subtopology in subtopologies {
@@ -205,21 +205,21 @@ fn find_missing(
         match (existing(&topic.name), layout.counts[&topic.name]) {
             (None, partitions) => layout.missing.push(TopicInfo { partitions, ..topic.clone() }),
             (Some(actual), wanted) if actual != wanted => {
-                let why = format!(
+                let reason = format!(
                     "Existing topic {} has different number of partitions: expected {wanted}, found {actual}",
                     topic.name
                 );
                 return Layout { missing: Vec::new(), ..layout }
-                    .failed(INCORRECTLY_PARTITIONED_TOPICS, &why);
+                    .failed(INCORRECTLY_PARTITIONED_TOPICS, &reason);
             }
             _ => {}
         }
     }
-    let why = format!(
+    let reason = format!(
         "Internal topics are missing: {}",
         first(&Vec::from_iter(layout.missing.iter().map(|topic| topic.name.as_str())))
     );
-    if layout.missing.is_empty() { layout } else { layout.failed(MISSING_INTERNAL_TOPICS, &why) }
+    if layout.missing.is_empty() { layout } else { layout.failed(MISSING_INTERNAL_TOPICS, &reason) }
 }
 
 /// Lists the first names.
@@ -243,10 +243,10 @@ impl Layout {
             .collect()
     }
 
-    fn failed(self, status_code: i8, why: &str) -> Self {
+    fn failed(self, status_code: i8, reason: &str) -> Self {
         Self {
             tasks: BTreeMap::new(),
-            status: Some(Status { status_code, status_detail: text(why) }),
+            status: Some(Status { status_code, status_detail: text(reason) }),
             ..self
         }
     }

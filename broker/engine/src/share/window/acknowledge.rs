@@ -27,7 +27,7 @@ impl Window {
     ) -> Result<(), ApiError> {
         let ranges = Self::check_acknowledgements(batches, may_renew)?;
         self.expire_locks(now);
-        let refuse = |why: &str| Err(ApiError::new(ErrorCode::InvalidRecordState, why));
+        let refuse = |reason: &str| Err(ApiError::new(ErrorCode::InvalidRecordState, reason));
         for (offsets, kind) in &ranges {
             let is_own = |(_, slot): &(_, &Slot)| matches!(slot, Slot::Held(_, holder, _) if **holder == *member);
             let own: i64 = self
@@ -67,7 +67,7 @@ impl Window {
     ) -> Result<Vec<(Range<i64>, i8)>, ApiError> {
         let mut ranges = Vec::new();
         let mut end = 0;
-        let invalid = |why: &str| Err(ApiError::new(ErrorCode::InvalidRequest, why));
+        let invalid = |reason: &str| Err(ApiError::new(ErrorCode::InvalidRequest, reason));
         for AcknowledgementBatch {
             first_offset: first,
             last_offset: last,

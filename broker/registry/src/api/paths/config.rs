@@ -42,8 +42,9 @@ pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
         return reply::json(&call.catalog.config(&scope));
     }
     reply::json(&own(call, &scope).ok_or_else(|| {
-        let why = format!("Subject '{scope}' does not have subject-level compatibility configured");
-        Code::NoOwnConfig.because(why)
+        let reason =
+            format!("Subject '{scope}' does not have subject-level compatibility configured");
+        Code::NoOwnConfig.because(reason)
     })?)
 }
 
@@ -105,15 +106,15 @@ fn changed(old: Option<&Config>, mut change: Map<String, Value>) -> Outcome<Conf
     if let Some(policy) = &mut config.compatibility_policy {
         policy.make_ascii_uppercase();
         if !["STRICT", "LENIENT"].contains(&policy.as_str()) {
-            let why = format!("Invalid compatibility policy {policy}. Use STRICT or LENIENT");
-            return Err(Code::InvalidLevel.because(why));
+            let reason = format!("Invalid compatibility policy {policy}. Use STRICT or LENIENT");
+            return Err(Code::InvalidLevel.because(reason));
         }
     }
     require_valid_rules(config.default_rule_set.as_ref())?;
     require_valid_rules(config.override_rule_set.as_ref())?;
     if to_json(&config).len() > CONFIG_BYTES_MAX {
-        let why = format!("A configuration may have at most {CONFIG_BYTES_MAX} bytes");
-        return Err(Code::TooLarge.because(why));
+        let reason = format!("A configuration may have at most {CONFIG_BYTES_MAX} bytes");
+        return Err(Code::TooLarge.because(reason));
     }
     Ok(config)
 }

@@ -21,8 +21,8 @@ pub(in crate::api) fn get(call: &mut Call<'_>) -> Outcome {
         call.catalog.mode(&scope)
     } else {
         own(call, &scope).ok_or_else(|| {
-            let why = format!("Subject '{scope}' does not have subject-level mode configured");
-            Code::NoOwnMode.because(why)
+            let reason = format!("Subject '{scope}' does not have subject-level mode configured");
+            Code::NoOwnMode.because(reason)
         })?
     };
     reply::json(&json!({"mode": mode.name()}))
@@ -34,9 +34,9 @@ pub(in crate::api) fn put(call: &mut Call<'_>) -> Outcome {
     require_valid_name(&scope)?;
     let change: Change = call.request.body()?;
     let mode = change.mode.as_deref().and_then(Mode::named).ok_or_else(|| {
-        let why =
+        let reason =
             "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE and IMPORT";
-        Code::InvalidMode.because(why)
+        Code::InvalidMode.because(reason)
     })?;
     if mode == Mode::Import {
         require_importable(call, &scope)?;
@@ -79,6 +79,6 @@ fn require_importable(call: &Call<'_>, scope: &str) -> Outcome<()> {
     if skips_check || call.catalog.versions_in(scope).all(|version| version.is_deleted) {
         return Ok(());
     }
-    let why = "Cannot import since found existing subjects. Add force=true to import anyway";
-    Err(Code::NotPermitted.because(why))
+    let reason = "Cannot import since found existing subjects. Add force=true to import anyway";
+    Err(Code::NotPermitted.because(reason))
 }

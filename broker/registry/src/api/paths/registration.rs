@@ -57,12 +57,12 @@ pub(in crate::api) fn register(call: &mut Call<'_>) -> Outcome {
         (false, None) => registration.add(call)?,
         (true, Some(id)) => registration.import(call, id)?,
         (false, Some(_)) => {
-            let why = "is not in import mode. Leave out the id, or set the mode to IMPORT";
-            return Err(Code::NotPermitted.because(format!("Subject {subject} {why}")));
+            let reason = "is not in import mode. Leave out the id, or set the mode to IMPORT";
+            return Err(Code::NotPermitted.because(format!("Subject {subject} {reason}")));
         }
         (true, None) => {
-            let why = "is not in read-write mode. Send an id, or set the mode to READWRITE";
-            return Err(Code::NotPermitted.because(format!("Subject {subject} {why}")));
+            let reason = "is not in read-write mode. Send an id, or set the mode to READWRITE";
+            return Err(Code::NotPermitted.because(format!("Subject {subject} {reason}")));
         }
     };
     respond(call, &version)
@@ -84,9 +84,9 @@ impl<'a> Registration<'a> {
         require_valid_name(&subject)?;
         let (context, name) = subject::split(&subject);
         if name.is_empty() || context == subject::GLOBAL_CONTEXT {
-            let why =
+            let reason =
                 format!("The specified subject '{subject}' is not valid. It only has settings");
-            return Err(Code::InvalidSubject.because(why));
+            return Err(Code::InvalidSubject.because(reason));
         }
         let submission: Submission = call.request.body()?;
         let least_id = if call.catalog.mode(&subject) == Mode::Import { 0 } else { 1 };
@@ -248,9 +248,9 @@ impl<'a> Registration<'a> {
         if let Some(holder) = catalog.versions_with_id(subject::split(&self.subject).0, id).next() {
             let same = candidate.find(call, &candidate.sent, &[holder])?;
             return same.map(|version| version.content.clone()).ok_or_else(|| {
-                let why =
+                let reason =
                     format!("Overwrite new schema with id {id} is not permitted. Use another id");
-                Code::NotPermitted.because(why)
+                Code::NotPermitted.because(reason)
             });
         }
         let mut content = candidate.sent.clone();

@@ -34,8 +34,8 @@ impl Exchange {
                 Credential::Token(bearer.until),
                 Bytes::new(),
             ),
-            Err(why) => {
-                tracing::info!(%why, "rejected an OAuth token");
+            Err(reason) => {
+                tracing::info!(%reason, "rejected an OAuth token");
                 self.is_refused = true;
                 Step::Challenge(json!({ "status": "invalid_token" }).to_string().into())
             }

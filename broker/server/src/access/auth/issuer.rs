@@ -74,16 +74,16 @@ impl Issuer {
             None => true,
         };
         let rules = self.rules(header.alg);
-        let mut why = None;
+        let mut reason = None;
         for key in keys.keys.iter().filter(matches_id) {
             let claims = DecodingKey::from_jwk(key)
                 .and_then(|key| decode::<Map<String, Value>>(token, &key, &rules));
             match claims {
                 Ok(claims) => return self.bearer(&claims.claims),
-                Err(error) => why = Some(error.to_string()),
+                Err(error) => reason = Some(error.to_string()),
             }
         }
-        Err(why.unwrap_or_else(|| {
+        Err(reason.unwrap_or_else(|| {
             self.needs_refresh.store(true, Ordering::Relaxed);
             "unknown signing key; reloading the keys".into()
         }))

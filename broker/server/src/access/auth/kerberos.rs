@@ -44,7 +44,7 @@ impl Exchange {
     /// Handles a message from the client. Returns `None` if authentication fails.
     pub(super) fn evaluate(&mut self, message: &[u8], kerberos: &Kerberos) -> Option<Step> {
         let step = self.step(message, kerberos);
-        step.inspect_err(|why| info!(%why, "rejected a Kerberos client")).ok()
+        step.inspect_err(|reason| info!(%reason, "rejected a Kerberos client")).ok()
     }
 
     fn step(&mut self, message: &[u8], kerberos: &Kerberos) -> Result<Step, String> {

@@ -79,11 +79,12 @@ impl Api for DescribeClusterRequest {
 fn mismatch(wanted: i8) -> (ErrorCode, &'static str) {
     let is = |endpoint_type: EndpointType| wanted == endpoint_type.code();
     if is(EndpointType::Controllers) {
-        let why = "This is a broker listener; controllers are described on a controller listener.";
-        (ErrorCode::MismatchedEndpointType, why)
+        let reason =
+            "This is a broker listener; controllers are described on a controller listener.";
+        (ErrorCode::MismatchedEndpointType, reason)
     } else if is(EndpointType::Brokers) {
-        let why = "This is a controller listener; brokers are described on a broker listener.";
-        (ErrorCode::MismatchedEndpointType, why)
+        let reason = "This is a controller listener; brokers are described on a broker listener.";
+        (ErrorCode::MismatchedEndpointType, reason)
     } else {
         (
             ErrorCode::UnsupportedEndpointType,

@@ -90,12 +90,12 @@ pub(super) async fn authorize(
     }
     require(Operation::Write, topic, &format!("topic {topic}"))?;
     let named = image.topic(topic).filter(|_| new(TOPIC).is_some());
-    if let Some(why) = named.and_then(|named_topic| {
+    if let Some(reason) = named.and_then(|named_topic| {
         why_unsuitable(&broker.partitions.resolve_topic(&image, &named_topic.name))
     }) {
         return Err(ApiError::new(
             ErrorCode::InvalidConfig,
-            format!("Topic {topic} accepts no dead letters: it {why}."),
+            format!("Topic {topic} accepts no dead letters: it {reason}."),
         ));
     } else if permissions.are_unchecked()
         || !new(COPY)

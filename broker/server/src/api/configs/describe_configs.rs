@@ -82,8 +82,9 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
     let set = image.configs().of(resource).map_or(&nothing, |values| values);
     match resource.kind {
         ResourceKind::Topic if image.topic(&resource.name).is_none() => {
-            TopicName::new(&resource.name)
-                .map_err(|why| ApiError::new(ErrorCode::InvalidTopicException, why.to_string()))?;
+            TopicName::new(&resource.name).map_err(|reason| {
+                ApiError::new(ErrorCode::InvalidTopicException, reason.to_string())
+            })?;
             let message = format!("The topic {:?} does not exist.", resource.name);
             Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
         }
@@ -111,7 +112,7 @@ fn config(entry: Described, details: Details) -> DescribeConfigsResourceResult {
         Vec::new()
     };
     let documentation = details.documentation.then(|| match entry.no_effect {
-        Some(why) => format!("{}{}{why}", entry.documentation, protocol::NO_EFFECT).into(),
+        Some(reason) => format!("{}{}{reason}", entry.documentation, protocol::NO_EFFECT).into(),
         None => StrBytes::from_static_str(entry.documentation),
     });
     let name = entry.prefixed_name.map(StrBytes::from_string);

@@ -151,13 +151,13 @@ fn coordinator(
     kind: Option<CoordinatorKind>,
     key: StrBytes,
 ) -> Coordinator {
-    let failed = |code: ErrorCode, why: &'static str| {
+    let failed = |code: ErrorCode, reason: &'static str| {
         Coordinator::default()
             .with_key(key.clone())
             .with_node_id(BrokerId(-1))
             .with_port(-1)
             .with_error_code(code.code())
-            .with_error_message(Some(StrBytes::from_static_str(why)))
+            .with_error_message(Some(StrBytes::from_static_str(reason)))
     };
     let Some(kind) = kind else {
         return failed(ErrorCode::InvalidRequest, "Unsupported coordinator type.");

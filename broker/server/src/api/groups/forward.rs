@@ -39,8 +39,8 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
     let head = RequestHead { version: oldest_current(A::KEY), ..call.head.clone() };
     let encoded = encode_request(head.version, 0, None, &request);
     if !encoded.is_ok_and(|frame| frame.len() <= REQUEST_LEN_MAX) {
-        let why = format!("A request of version 0 may have at most {REQUEST_LEN_MAX} bytes.");
-        return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &why));
+        let reason = format!("A request of version 0 may have at most {REQUEST_LEN_MAX} bytes.");
+        return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &reason));
     }
     let permissions = call.permissions.clone();
     let class = ConnectionClass::Tenant(call.peer.tenant());
@@ -74,8 +74,8 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
             sleep(backoff).await;
             backoff = (2 * backoff).min(BACKOFF_MAX);
         }
-        let why = "The group has no coordinator.";
-        request.refuse(&Rejection::new(head.version, ErrorCode::CoordinatorNotAvailable, &why))
+        let reason = "The group has no coordinator.";
+        request.refuse(&Rejection::new(head.version, ErrorCode::CoordinatorNotAvailable, &reason))
     }))
 }
 

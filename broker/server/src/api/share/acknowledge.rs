@@ -26,11 +26,11 @@ impl Api for ShareAcknowledgeRequest {
         let version = call.version();
         let epoch = request.share_session_epoch;
         if epoch == OPEN {
-            let why = "Only ShareFetch opens a session.";
+            let reason = "Only ShareFetch opens a session.";
             return request.refuse(&Rejection::new(
                 version,
                 ErrorCode::InvalidShareSessionEpoch,
-                &why,
+                &reason,
             ));
         }
         let mut exchange =

@@ -41,17 +41,18 @@ impl Api for DeleteShareGroupOffsetsRequest {
                 let image = broker.image();
                 let result = |DeleteTopic { topic_name }| {
                     let id = image.topic(&topic_name).map(|topic| topic.id);
-                    let why = match id {
+                    let reason = match id {
                         Some(id) if known.contains_key(&id) => None,
                         Some(_) => Some("There is no offset information to delete."),
                         None => Some("The topic does not exist."),
                     };
-                    let error_code = why.map_or(0, |_| ErrorCode::UnknownTopicOrPartition.code());
+                    let error_code =
+                        reason.map_or(0, |_| ErrorCode::UnknownTopicOrPartition.code());
                     DeletedTopic {
                         topic_name,
                         topic_id: id.unwrap_or(TopicId::ZERO).0,
                         error_code,
-                        error_message: why.map(wire),
+                        error_message: reason.map(wire),
                     }
                 };
                 let results: Vec<_> = request.topics.into_iter().map(result).collect();

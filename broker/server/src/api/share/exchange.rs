@@ -56,10 +56,10 @@ impl Exchange {
         if !(1..=GroupId::LENGTH_MAX).contains(&group.len())
             || !(1..=MEMBER_ID_MAX).contains(&member.len())
         {
-            let why = format!(
+            let reason = format!(
                 "The request needs a group id, and a member id of at most {MEMBER_ID_MAX} characters."
             );
-            return Err(ApiError::new(ErrorCode::InvalidRequest, why));
+            return Err(ApiError::new(ErrorCode::InvalidRequest, reason));
         }
         let broker = Arc::clone(call.broker);
         let key = [call.peer.principal(), group.into(), member.into()];

@@ -45,11 +45,11 @@ impl Api for ShareGroupHeartbeatRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<ShareGroupHeartbeatResponse> {
         let broker = Arc::clone(call.broker);
         let image = call.broker.image();
-        if let Some(why) = copy_among_topics(&request, &image) {
+        if let Some(reason) = copy_among_topics(&request, &image) {
             return request.refuse(&Rejection::new(
                 call.version(),
                 ErrorCode::InvalidRequest,
-                &why,
+                &reason,
             ));
         }
         let settings = broker.resolve_group(&image, &request.group_id);

@@ -161,7 +161,7 @@ fn to_response(elections: Vec<Election>, asks_for_all: bool) -> ElectLeadersResp
     for Election { topic, partition, outcome } in elections {
         // A request for all partitions returns only those that needed an election.
         if asks_for_all
-            && outcome.as_ref().is_err_and(|why| why.code == ErrorCode::ElectionNotNeeded)
+            && outcome.as_ref().is_err_and(|reason| reason.code == ErrorCode::ElectionNotNeeded)
         {
             continue;
         }

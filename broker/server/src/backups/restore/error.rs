@@ -26,13 +26,13 @@ pub enum RestoreError {
     NoBackup(String),
     /// The backup is empty, damaged, or from a later release.
     #[error(
-        "cannot restore {key}: {why}. Choose another backup with `sapwood server restore --dry-run`"
+        "cannot restore {key}: {reason}. Choose another backup with `sapwood server restore --dry-run`"
     )]
     Unreadable {
         /// Its key.
         key: String,
         /// The reason.
-        why: String,
+        reason: String,
     },
     /// An object is missing or damaged.
     #[error(
@@ -41,12 +41,12 @@ pub enum RestoreError {
     )]
     Incomplete(String),
     /// The new cluster id cannot be used.
-    #[error("the new cluster cannot have the id {id:?}: {why}")]
+    #[error("the new cluster cannot have the id {id:?}: {reason}")]
     ClusterId {
         /// The id.
         id: String,
         /// The reason, and the remedy.
-        why: String,
+        reason: String,
     },
     /// The new cluster, which has this id, has already run with all its partitions.
     #[error(
@@ -78,12 +78,12 @@ pub enum RestoreError {
     )]
     OtherRestore(PathBuf),
     /// A disk is full or has failed.
-    #[error("cannot write to {}: {why}. If the disk is full, free some space. Then run the command again", path.display())]
+    #[error("cannot write to {}: {reason}. If the disk is full, free some space. Then run the command again", path.display())]
     Disk {
         /// The directory.
         path: PathBuf,
         /// The reason.
-        why: String,
+        reason: String,
     },
     /// The runtime is shutting down.
     #[error("the restore was interrupted. Run the command again")]
@@ -91,7 +91,7 @@ pub enum RestoreError {
 }
 
 impl RestoreError {
-    pub(super) fn disk(path: &Path, why: &dyn Display) -> Self {
-        Self::Disk { path: path.into(), why: why.to_string() }
+    pub(super) fn disk(path: &Path, reason: &dyn Display) -> Self {
+        Self::Disk { path: path.into(), reason: reason.to_string() }
     }
 }

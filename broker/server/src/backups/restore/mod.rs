@@ -252,7 +252,7 @@ impl Restore<'_> {
     /// Returns the id of the new cluster, if this node can use it.
     fn cluster_id(&self) -> Result<ClusterId, RestoreError> {
         let id = &self.request.to.cluster_id;
-        let refuse = |why: String| RestoreError::ClusterId { id: id.clone(), why };
+        let refuse = |reason: String| RestoreError::ClusterId { id: id.clone(), reason };
         if *id == self.request.backup.cluster_id {
             return Err(refuse("the old cluster has it. Choose a new one".into()));
         }

@@ -192,8 +192,8 @@ impl LogWriter {
         Ok(())
     }
 
-    fn failed(&self, why: &dyn std::fmt::Display) -> RestoreError {
-        RestoreError::disk(self.log.dir(), why)
+    fn failed(&self, reason: &dyn std::fmt::Display) -> RestoreError {
+        RestoreError::disk(self.log.dir(), reason)
     }
 }
 

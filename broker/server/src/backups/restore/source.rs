@@ -342,7 +342,7 @@ fn remedy(topic: &str, index: PartitionIndex, gap: Range<Offset>) -> String {
 /// Reads a backup, and checks that its content is plausible.
 async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreError> {
     let key = name.key();
-    let unreadable = |why: String| RestoreError::Unreadable { key: name.key(), why };
+    let unreadable = |reason: String| RestoreError::Unreadable { key: name.key(), reason };
     if name.kind == BackupKind::Empty {
         return Err(unreadable("it only announces a cluster, and has no data".into()));
     }
@@ -354,7 +354,7 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
     let whole = Location { key: key.into(), range: 0..bytes };
     let bytes = requests::get(store, &whole).await?;
     let backup = Backup::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
-    backup.check().map_err(|why| unreadable(why.into()))?;
+    backup.check().map_err(|reason| unreadable(reason.into()))?;
     Ok(backup)
 }
 

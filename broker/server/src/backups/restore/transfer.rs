@@ -54,22 +54,22 @@ pub(super) struct Gap {
 impl CopyTask {
     /// Returns the gaps that are known before any batch is read.
     pub(super) fn planned_gaps(&self) -> Vec<Gap> {
-        let why = "an object is missing, truncated or unreadable";
-        self.plan.gaps.iter().map(|offsets| self.gap(offsets.clone(), why)).collect()
+        let reason = "an object is missing, truncated or unreadable";
+        self.plan.gaps.iter().map(|offsets| self.gap(offsets.clone(), reason)).collect()
     }
 
-    fn gap(&self, offsets: Range<Offset>, why: &str) -> Gap {
+    fn gap(&self, offsets: Range<Offset>, reason: &str) -> Gap {
         let id = &self.id;
         let first = offsets.start;
         let last = offsets.end.plus(-1);
         let description = if !self.plan.skips_gaps {
-            format!("{id} lacks its records from offset {first} on: {why}")
+            format!("{id} lacks its records from offset {first} on: {reason}")
         } else if self.is_compacted {
             format!(
-                "{id} lacks its records at the offsets {first} to {last}, so their keys may have older values: {why}"
+                "{id} lacks its records at the offsets {first} to {last}, so their keys may have older values: {reason}"
             )
         } else {
-            format!("{id} lacks its records at the offsets {first} to {last}: {why}")
+            format!("{id} lacks its records at the offsets {first} to {last}: {reason}")
         };
         Gap { offsets, description }
     }
@@ -262,12 +262,12 @@ impl CopyState {
         bytes: Bytes,
     ) -> Result<(), RestoreError> {
         let mut batches = Vec::new();
-        if let Err(why) = self.reader.read(chunk, bytes, &mut batches) {
-            let why = format!("{} is damaged ({why})", chunk.location.key);
+        if let Err(reason) = self.reader.read(chunk, bytes, &mut batches) {
+            let reason = format!("{} is damaged ({reason})", chunk.location.key);
             let first = self.reader.end().max(chunk.offsets.start);
             // The batches after a damaged one cannot be found, so the rest of the extent is lost.
             let end = chunk.offsets.end.min(task.plan.offsets.end);
-            self.damage.push(task.gap(first..end, &why));
+            self.damage.push(task.gap(first..end, &reason));
             self.reader.end_extent();
             self.is_skipping = true;
         }

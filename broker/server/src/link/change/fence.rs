@@ -31,12 +31,12 @@ pub(super) async fn check(source: &LinkSource, topics: &BTreeSet<TopicName>) -> 
         Err(error) if error.is_retriable() => Ok(()),
         Err(error) => Err(error.to_string()),
     };
-    planned.map_err(|why| format!("cannot fence the source: {why}; switch without --fence"))
+    planned.map_err(|reason| format!("cannot fence the source: {reason}; switch without --fence"))
 }
 
 /// Denies WRITE on these topics. Super users are not affected.
 pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
-    let failed = |why: String| format!("cannot fence the source: {why}");
+    let failed = |reason: String| format!("cannot fence the source: {reason}");
     let admin = Admin::new(source.cluster.clone());
     let all = topic_acls(&admin).await.map_err(|error| failed(error.to_string()))?;
     let unfenced = plan(&all, topics).map_err(failed)?;

@@ -31,7 +31,7 @@ pub(crate) async fn run(
             check_can_switch(&context.change.link, &manager.node.image())?;
             if context.change.fence {
                 let checked = Box::pin(fence::check(&context.source, &context.names())).await;
-                checked.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))?;
+                checked.map_err(|reason| ApiError::new(ErrorCode::InvalidRequest, reason))?;
             }
             // In its own task, a failed switch removes its fence even if the operator disconnects.
             let switched = tokio::spawn(switch::run(context)).await;

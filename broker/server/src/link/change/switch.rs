@@ -53,8 +53,8 @@ pub(super) async fn run(context: ChangeContext) -> Vec<LinkCheck> {
     let is_copying = manager.node.image().links().state(&change.link).is_copy();
     if !failed_preconditions.is_empty() && switch.has_fence && is_copying {
         let removed = Box::pin(fence::remove(source, &switch.context.names())).await;
-        if let Err(why) = removed {
-            failed_preconditions.extend(failure(why));
+        if let Err(reason) = removed {
+            failed_preconditions.extend(failure(reason));
         }
     }
     if !change.dry_run {

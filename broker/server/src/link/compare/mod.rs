@@ -35,7 +35,9 @@ impl ChangeContext {
             Ok(())
         }
         .await;
-        found.extend(compared.err().map(|why| FailedPrecondition::new(Check::Clusters, why, "")));
+        found.extend(
+            compared.err().map(|reason| FailedPrecondition::new(Check::Clusters, reason, "")),
+        );
         self.needed(found)
     }
 

@@ -189,8 +189,9 @@ impl Copier {
         let end = position.end;
         let records = match self.batches(data.records.unwrap_or_default(), end).await {
             Ok(records) => records,
-            Err(why) => {
-                let problem = format!("cannot convert the source's records at offset {end}: {why}");
+            Err(reason) => {
+                let problem =
+                    format!("cannot convert the source's records at offset {end}: {reason}");
                 return self.fail(key, problem);
             }
         };

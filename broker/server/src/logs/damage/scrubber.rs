@@ -290,14 +290,14 @@ impl Scrubber {
                 info!(%partition, base, %source, "repaired a damaged segment from another replica");
                 true
             }
-            Err(why) => {
+            Err(reason) => {
                 partitions.node.metrics.totals.failed_repairs.increment();
                 error!(
-                    %partition, base, %why,
+                    %partition, base, %reason,
                     "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next pass tries again"
                 );
                 let is_permanent = matches!(
-                    why,
+                    reason,
                     RepairError::NoOtherReplica
                         | RepairError::Rewrite(_)
                         | RepairError::Refused(ErrorCode::KafkaStorageError)

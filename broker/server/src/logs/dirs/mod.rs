@@ -294,8 +294,8 @@ impl LogDirs {
             // A second directory with the same name would prevent the next start.
             Some(id) => {
                 let dir = self[id].path().display();
-                let why = format!("its directory is in the failed log dir {dir}");
-                return Err(io::Error::other(why).into());
+                let reason = format!("its directory is in the failed log dir {dir}");
+                return Err(io::Error::other(reason).into());
             }
             None if is_online(&log_dir) => log_dir,
             None => return Err(io::Error::other("every log dir has failed").into()),
@@ -348,7 +348,8 @@ impl LogDirs {
     /// Marks the dirs as cleanly closed, except for those that have failed, or have a log that was
     /// never opened and may still need recovery.
     pub(crate) fn close(&self, broker_epoch: i64) {
-        let are_all_logs_open = |id| self.unopened.lock().values().all(|why| why.log_dir != id);
+        let are_all_logs_open =
+            |id| self.unopened.lock().values().all(|reason| reason.log_dir != id);
         for LogDir { id, store: dir, journal, .. } in self.iter() {
             let path = dir.path().to_owned();
             if dir.health().failure().is_none()

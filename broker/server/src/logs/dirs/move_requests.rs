@@ -87,9 +87,9 @@ impl Partitions {
         let dir = &self.dirs[target].store;
         let headroom = dir.disk().free_bytes(dir.path())?.saturating_sub(self.free_bytes_min());
         if headroom < size {
-            let why =
+            let reason =
                 format!("the replica has {size} bytes, but the dir has only {headroom} to spare");
-            return Err(io::Error::other(why));
+            return Err(io::Error::other(reason));
         }
         Ok(())
     }

@@ -90,10 +90,10 @@ pub(in crate::logs) async fn run(partitions: Arc<Partitions>) {
             continue;
         }
         let submitted = submit(&partitions, &proposals).await;
-        if let Err(why) = &submitted
+        if let Err(reason) = &submitted
             && !is_failing
         {
-            warn!(%why, "cannot commit uploaded remote segments and log starts; trying again every second");
+            warn!(%reason, "cannot commit uploaded remote segments and log starts; trying again every second");
         }
         is_failing = submitted.is_err();
         // Apply what has just been committed, so that a waiting client gets its response now.

@@ -101,8 +101,8 @@ async fn free_inodes(partitions: &Partitions, inodes: Capacity, deleted_logs: &D
     trash_usages
         .sort_by_key(|(trashed, inodes)| deleted_logs.of(trashed.topic.id).written / inodes);
     let excess = inodes.amount_to_free(trash_usages.iter().map(|(_, inodes)| inodes).sum());
-    let why = format!("a disk of broker {} is short of inodes", partitions.node.id);
-    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
+    let reason = format!("a disk of broker {} is short of inodes", partitions.node.id);
+    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &reason).await;
 }
 
 /// Frees bytes with the remedies 2 to 4.
@@ -123,8 +123,8 @@ async fn free_bytes(
     // The trash and the evictable segments count together, since only both may be enough to help.
     let in_trash: u64 = trash_usages.iter().map(|(_, bytes)| bytes).sum();
     let excess = bytes.amount_to_free(in_trash + size_of_all(&logs));
-    let why = format!("a disk of broker {} is under pressure", partitions.node.id);
-    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &why).await;
+    let reason = format!("a disk of broker {} is under pressure", partitions.node.id);
+    trash::drop_copies(partitions, &eviction::choose(&image, &trash_usages, excess), &reason).await;
 
     // Live records are deleted only for the part that the whole trash cannot cover.
     let wanted = oldest_starts(limits, &logs, excess.saturating_sub(in_trash));

@@ -323,27 +323,27 @@ async fn purge(partitions: &Partitions, topics: Vec<Deletion>) -> Vec<DeletedTop
 pub(super) async fn drop_copies(
     partitions: &Partitions,
     trash_usages: &[TrashUsage<'_>],
-    why: &str,
+    reason: &str,
 ) {
     if trash_usages.is_empty() {
         return;
     }
     let request = DropTrashedReplicas { broker: partitions.node.id, topics: keys(trash_usages) };
     let dropped = partitions.node.controller.submit_within(request, CONTROLLER_WAIT).await;
-    report(partitions, dropped.unwrap_or_default(), why);
+    report(partitions, dropped.unwrap_or_default(), reason);
 }
 
 /// Logs that deleted topics, or this broker's copies of them, are erased before their time.
-fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, why: &str) {
+fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, reason: &str) {
     let image = partitions.image();
     for DeletedTopic { name, id } in topics {
         if !image.trash().is_purged(id) {
-            info!(topic = %name, %id, why, "erased this broker's copy of a deleted topic early; an undelete now depends on other brokers");
+            info!(topic = %name, %id, reason, "erased this broker's copy of a deleted topic early; an undelete now depends on other brokers");
             continue;
         }
         partitions.node.metrics.totals.topics_purged_early.increment();
-        warn!(topic = %name, %id, why, "purged a deleted topic early");
-        let text = format!("Purged the deleted topic {name} early, because {why}.");
+        warn!(topic = %name, %id, reason, "purged a deleted topic early");
+        let text = format!("Purged the deleted topic {name} early, because {reason}.");
         partitions.notices.add(partitions.node.peers.date(), (&name, None), text);
     }
 }

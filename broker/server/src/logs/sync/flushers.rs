@@ -283,8 +283,8 @@ impl Flusher {
             warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
             self.queue().enqueue_lazy(hosted);
         } else {
-            let why = io::Error::other(failure.to_string());
-            self.partitions.fail_log_dir(hosted.log_dir(), "sync", &why);
+            let reason = io::Error::other(failure.to_string());
+            self.partitions.fail_log_dir(hosted.log_dir(), "sync", &reason);
         }
     }
 

@@ -129,7 +129,9 @@ async fn responses_are_sent_in_the_order_of_their_requests() {
     release_second.send(()).expect("the request is waiting");
     release_first.send(()).expect("the request is waiting");
     served.receives("w1w2rb").await;
-    assert!(matches!(served.closed.await, Ok(Closed::Refused(why)) if why == "closed on request"));
+    assert!(
+        matches!(served.closed.await, Ok(Closed::Refused(reason)) if reason == "closed on request")
+    );
 }
 
 /// kafka-go's DialLeader opens a connection, but sends nothing until the application uses it.

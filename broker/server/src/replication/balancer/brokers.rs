@@ -55,7 +55,7 @@ impl BrokerBalancer {
             match self.advance(replication, &image).await {
                 Ok(()) if self.is_busy() => return,
                 Ok(()) => info!("automatic balancing has finished"),
-                Err(why) => warn!(why, "automatic balancing has abandoned its plan"),
+                Err(reason) => warn!(reason, "automatic balancing has abandoned its plan"),
             }
             self.waiting = VecDeque::new();
             self.started = Vec::new();

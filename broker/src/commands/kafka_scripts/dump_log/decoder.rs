@@ -150,7 +150,7 @@ fn decode_coordinator_record(
 /// Returns the text that is printed in place of the key.
 fn skipped(record: &Record, error: &Undecodable) -> String {
     let offset = record.offset;
-    let why = match error {
+    let reason = match error {
         Undecodable::Kind(kind) => {
             return format!("Unknown record type {kind} at offset {offset}, skipping.");
         }
@@ -159,5 +159,5 @@ fn skipped(record: &Record, error: &Undecodable) -> String {
         }
         Undecodable::Malformed(error) => error.to_string(),
     };
-    format!("Error at offset {offset}, skipping. {why}")
+    format!("Error at offset {offset}, skipping. {reason}")
 }

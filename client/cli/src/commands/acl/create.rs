@@ -55,9 +55,9 @@ impl Create {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let acls = self.entries();
         if acls.is_empty() {
-            let why = "an entry needs a user (--allow, --deny), a resource (--topic, --group, --cluster) and an operation (--operation, --producer, --consumer)";
+            let reason = "an entry needs a user (--allow, --deny), a resource (--topic, --group, --cluster) and an operation (--operation, --producer, --consumer)";
             return Err(Failure::usage("the entry is incomplete")
-                .because(why)
+                .because(reason)
                 .advise("sapwood acl create --allow ada --topic logs --operation read"));
         }
         let mut outcome = Outcome::default();

@@ -38,11 +38,12 @@ fn outages(facts: &NodeFacts) -> Vec<Finding> {
 
 /// Finds a broker that is running, but fails the TLS handshake.
 fn certificate(snapshot: &ClusterSnapshot) -> Option<Finding> {
-    let (id, why) = snapshot.unreachable.iter().find(|(_, why)| why.is_about_certificate)?;
+    let (id, reason) =
+        snapshot.unreachable.iter().find(|(_, reason)| reason.is_about_certificate)?;
     Some(Finding {
         severity: Severity::Error,
-        cause: format!("Broker {id} is running, but TLS fails ({}).", why.detail),
-        advice: sentence(why.advice.as_ref()?),
+        cause: format!("Broker {id} is running, but TLS fails ({}).", reason.detail),
+        advice: sentence(reason.advice.as_ref()?),
     })
 }
 

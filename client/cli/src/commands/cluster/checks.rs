@@ -89,7 +89,7 @@ pub(crate) fn of_nodes(snapshot: &ClusterSnapshot) -> Vec<Check> {
         ],
         Err(error) => vec![error.to_string()],
     };
-    let unreachable = snapshot.unreachable.values().map(|why| why.detail.clone()).collect();
+    let unreachable = snapshot.unreachable.values().map(|reason| reason.detail.clone()).collect();
     let fenced = match &snapshot.fenced {
         Ok(fenced) => fenced
             .iter()

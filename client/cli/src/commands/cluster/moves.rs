@@ -393,8 +393,8 @@ impl Forget {
         let view = admin.cluster().refresh(TopicSelection::All).await?;
         let replica_count = replicas_on(&view, node);
         if replica_count > 0 {
-            let why = format!("it has replicas of {}", counted(replica_count, "partition"));
-            return Err(refused().because(why).advise(format!("sapwood cluster drain {node}")));
+            let reason = format!("it has replicas of {}", counted(replica_count, "partition"));
+            return Err(refused().because(reason).advise(format!("sapwood cluster drain {node}")));
         }
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would forget node {node}")?);

@@ -49,7 +49,7 @@ pub(super) async fn leaders(
         listed.into_iter().filter(|(topic_partition, _)| view.partition(topic_partition).is_some());
     let problems = existing.filter_map(|(topic_partition, end)| {
         let error = end.err().filter(is_problem)?;
-        Some(format!("{topic_partition}: {}", error.why().unwrap_or_else(|| error.what())))
+        Some(format!("{topic_partition}: {}", error.reason().unwrap_or_else(|| error.what())))
     });
     Ok(shortened(problems.collect()))
 }

@@ -115,8 +115,8 @@ pub(super) async fn warn_without_effect(admin: &Admin, resource: &Resource, chan
         return;
     }
     // The change has succeeded, even if this user may not describe the settings.
-    for (key, why) in admin.configs_without_effect(resource, &keys).await.unwrap_or_default() {
-        print_note(format!("warning: {key} has no effect: {why}"));
+    for (key, reason) in admin.configs_without_effect(resource, &keys).await.unwrap_or_default() {
+        print_note(format!("warning: {key} has no effect: {reason}"));
     }
 }
 

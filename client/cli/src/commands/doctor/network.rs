@@ -45,7 +45,7 @@ async fn protocol(address: &Address, options: &ClusterOptions) -> Finding {
             }
         }
         Err(error) => {
-            let detail = error.why().unwrap_or_else(|| error.what());
+            let detail = error.reason().unwrap_or_else(|| error.what());
             Finding::error(check, detail, error.advice())
         }
     }

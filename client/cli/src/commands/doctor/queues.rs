@@ -33,7 +33,7 @@ pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
         findings.extend(
             BTreeSet::from_iter(blockers)
                 .into_iter()
-                .map(|why| Finding::warning(&check, why, &advice)),
+                .map(|reason| Finding::warning(&check, reason, &advice)),
         );
         let settings = configs::of(admin, Resource::Group(group.clone())).await.unwrap_or_default();
         findings.extend(dead_letters(admin, &check, &settings).await);
@@ -62,7 +62,7 @@ fn value<'a>(settings: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
 async fn dead_letters(admin: &Admin, check: &str, group: &[ConfigEntry]) -> Option<Finding> {
     const ENABLE: &str = "errors.deadletterqueue.group.enable";
     let topic = value(group, "errors.deadletterqueue.topic.name")?;
-    let (why, command) =
+    let (reason, command) =
         match admin.describe_configs(&[Resource::Topic(topic.into())]).await.ok()?.pop()?.1 {
             Ok(settings) if value(&settings, ENABLE) == Some("true") => return None,
             Ok(_) => ("does not accept dead letters", "sapwood topic alter"),
@@ -72,7 +72,7 @@ async fn dead_letters(admin: &Admin, check: &str, group: &[ConfigEntry]) -> Opti
             Err(_) => return None,
         };
     let advice = format!("`{}`", command_line(command, topic, &format!("-c {ENABLE}=true")));
-    Some(Finding::warning(check, format!("its dead letter topic \"{topic}\" {why}"), advice))
+    Some(Finding::warning(check, format!("its dead letter topic \"{topic}\" {reason}"), advice))
 }
 
 /// Checks that a topic keeps delayed records long enough. A delay does not extend the retention.

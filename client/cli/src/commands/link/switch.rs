@@ -102,10 +102,10 @@ async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Re
     while started.elapsed() < limit {
         let checks = admin.change_link(LinkChange { dry_run: true, ..change.clone() }).await?;
         let Some(failed) = checks.iter().find(|check| !check.passed) else { break };
-        let why = reason(failed);
-        if why != reported {
-            print_note(format!("waiting: {why}"));
-            reported = why;
+        let cause = reason(failed);
+        if cause != reported {
+            print_note(format!("waiting: {cause}"));
+            reported = cause;
         }
         sleep(PAUSE).await;
     }

@@ -78,8 +78,9 @@ pub struct Create {
 
 impl Create {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let name = TopicName::new(&self.name)
-            .map_err(|why| Failure::usage("invalid name of a queue").because(why.to_string()))?;
+        let name = TopicName::new(&self.name).map_err(|reason| {
+            Failure::usage("invalid name of a queue").because(reason.to_string())
+        })?;
         let admin = self.brokers.admin()?;
         let is_new = self.check_type(&admin).await?;
         let current = Settings::of(&admin, self.resource()).await?;

@@ -156,7 +156,7 @@ impl Replay {
                 topic.into(),
                 index.into(),
                 failure.offset.into(),
-                failure.why.as_str().into(),
+                failure.reason.as_str().into(),
             ]);
         }
         Page::new("group", self.group.as_str())
@@ -191,8 +191,8 @@ impl Replay {
     }
 }
 
-fn announce(FailedDeadLetter { partition, offset, why }: &FailedDeadLetter) -> io::Result<()> {
-    try_print_error(format!("warning: cannot replay offset {offset} of {partition}: {why}"))
+fn announce(FailedDeadLetter { partition, offset, reason }: &FailedDeadLetter) -> io::Result<()> {
+    try_print_error(format!("warning: cannot replay offset {offset} of {partition}: {reason}"))
 }
 
 async fn abort(run: Run<'_>, signals: &mut Signals) -> Result<(), Failure> {

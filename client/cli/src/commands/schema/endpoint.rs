@@ -52,7 +52,7 @@ impl RegistryArgs {
         if login.is_some_and(|(login, _)| login.contains(['/', '\\', '?', '#'])) {
             return Err(invalid().advise("percent-encode the password, such as %2F for a slash"));
         }
-        let registry = Registry::at_url(url).map_err(|why| invalid().because(why))?;
+        let registry = Registry::at_url(url).map_err(|reason| invalid().because(reason))?;
         let timeout = Some(self.brokers.timeout());
         Ok(Endpoint { registry, name: format!("registry at {shown}"), timeout })
     }
@@ -157,14 +157,14 @@ impl From<RegistryError> for Failure {
     fn from(error: RegistryError) -> Self {
         match error {
             RegistryError::Refused { status, code, message, .. } => refusal(status, code, &message),
-            RegistryError::Absent(why) => {
-                Self::failed("the cluster has no schema registry").because(why).advise(
+            RegistryError::Absent(reason) => {
+                Self::failed("the cluster has no schema registry").because(reason).advise(
                     "`sapwood cluster config set schema.registry.enable=true` enables Sapwood's",
                 )
             }
             RegistryError::Cluster(error) => error.into(),
-            RegistryError::Failed(why) => {
-                Self::failed("cannot use the registry").because(why).with_exit(Exit::Unreachable)
+            RegistryError::Failed(reason) => {
+                Self::failed("cannot use the registry").because(reason).with_exit(Exit::Unreachable)
             }
         }
     }

@@ -165,12 +165,12 @@ impl Consume {
             if remaining.count == 0 {
                 continue;
             }
-            let Some(why) = stalled else { continue };
+            let Some(reason) = stalled else { continue };
             if self.num.is_some() || remaining.ends.is_some() {
-                return Err(Stall::failure("the output is incomplete", why));
+                return Err(Stall::failure("the output is incomplete", reason));
             }
             if !std::mem::replace(&mut has_warned, true) {
-                print_note(format!("warning: still waiting, because {why}"));
+                print_note(format!("warning: still waiting, because {reason}"));
             }
         }
         remaining.check_complete(consumer)

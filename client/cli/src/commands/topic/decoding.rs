@@ -40,18 +40,18 @@ impl Decoding {
     /// [`Self::decode`].
     pub(super) fn record_mismatch(&mut self, record: &Record, decoded: Option<&Record>) {
         let Some(decoder) = &self.decoder else { return };
-        if let Some(why) = why_undecoded(decoder, &self.inspected_parts, record, decoded) {
+        if let Some(reason) = why_undecoded(decoder, &self.inspected_parts, record, decoded) {
             self.unsearched += 1;
-            self.why_unsearched.get_or_insert(why);
+            self.why_unsearched.get_or_insert(reason);
         }
     }
 
     /// Fails if a record that the filters have left out might have matched.
     pub(super) fn check_complete(&self) -> Result<(), Failure> {
-        let Some(why) = &self.why_unsearched else { return Ok(()) };
+        let Some(reason) = &self.why_unsearched else { return Ok(()) };
         let records = counted(self.unsearched, "record");
         Err(Failure::failed(format!("the filters could not look at {records}"))
-            .because(why)
+            .because(reason)
             .advise("`sapwood topic consume --raw` searches the bytes instead"))
     }
 
@@ -69,11 +69,11 @@ impl Decoding {
                      are decoded with that of \"{subject}\". Use --raw to keep their bytes"
                 ));
             }
-            if let Some(why) = decoder.failure()
+            if let Some(reason) = decoder.failure()
                 && was_working
             {
                 print_note(format!(
-                    "warning: cannot fetch schemas, so some records stay as they are: {why}"
+                    "warning: cannot fetch schemas, so some records stay as they are: {reason}"
                 ));
             }
         }
@@ -87,12 +87,12 @@ impl Decoding {
         // `prepare` has already warned of an unreachable registry.
         if !self.has_warned
             && decoder.failure().is_none()
-            && let Some(why) =
+            && let Some(reason) =
                 why_undecoded(decoder, &[Part::Key, Part::Value], record, decoded.as_ref())
         {
             self.has_warned = true;
             print_note(format!(
-                "warning: cannot decode offset {} of {}, so such records stay as they are: {why}",
+                "warning: cannot decode offset {} of {}, so such records stay as they are: {reason}",
                 record.offset, record.partition
             ));
         }
@@ -112,8 +112,8 @@ fn why_undecoded(
             Part::Key => decoded.key == record.key,
             Part::Value => decoded.value == record.value,
         });
-        if is_raw && let Some(why) = decoder.why_undecoded(part, record) {
-            return Some(why);
+        if is_raw && let Some(reason) = decoder.why_undecoded(part, record) {
+            return Some(reason);
         }
     }
     None

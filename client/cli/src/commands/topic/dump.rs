@@ -156,8 +156,8 @@ impl Dump {
             for chunk in records.chunk_by(|one, other| one.partition == other.partition) {
                 self.write(chunk, &mut writer)?;
             }
-            if let Some(why) = stall.check(&consumer, Some(&ends)) {
-                return Err(Stall::failure("the dump is incomplete", why));
+            if let Some(reason) = stall.check(&consumer, Some(&ends)) {
+                return Err(Stall::failure("the dump is incomplete", reason));
             }
             if began.elapsed() > POLL {
                 status.show(format!("dumped {} of {total} offsets", total - left(&consumer)));
@@ -207,8 +207,10 @@ impl Dump {
             .map(|(partition, end)| (high_watermarks[partition].get() - end.get()).max(0))
             .sum();
         if waiting > 0 {
-            let why = held_back(waiting);
-            print_note(format!("warning: the dump ends early: {why}; `sapwood txn list` shows it"));
+            let reason = held_back(waiting);
+            print_note(format!(
+                "warning: the dump ends early: {reason}; `sapwood txn list` shows it"
+            ));
         }
         Ok((starts, ends))
     }

@@ -50,12 +50,12 @@ impl Elect {
             })
         });
         if wanted.is_empty() {
-            let why = if self.unclean {
+            let reason = if self.unclean {
                 "all partitions have a leader"
             } else {
                 "all partitions have their preferred leader"
             };
-            return Ok(writeln!(out, "nothing to do: {why}")?);
+            return Ok(writeln!(out, "nothing to do: {reason}")?);
         }
         if self.unclean {
             let candidates = list(&admin, &view, &wanted).await;

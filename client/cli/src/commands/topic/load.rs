@@ -106,8 +106,8 @@ impl Load {
         topic: &TopicName,
         partitions: i32,
     ) -> Result<ProducerOptions, Failure> {
-        let refused = |why: String| {
-            Failure::failed(format!("cannot load the dump into \"{topic}\"")).because(why)
+        let refused = |reason: String| {
+            Failure::failed(format!("cannot load the dump into \"{topic}\"")).because(reason)
         };
         if !admin.cluster().refresh(TopicSelection::one(topic)).await?.topics.contains_key(topic) {
             let created = admin
@@ -120,16 +120,16 @@ impl Load {
             .partitions
             .len();
         if found < partitions.unsigned_abs() as usize {
-            let why = format!("the dump has {partitions} partitions, but the topic has {found}");
-            return Err(refused(why).advise("`sapwood topic add-partitions` adds the others"));
+            let reason = format!("the dump has {partitions} partitions, but the topic has {found}");
+            return Err(refused(reason).advise("`sapwood topic add-partitions` adds the others"));
         }
         let configs = TopicConfigs::of(admin, [topic].into_iter()).await?;
         let value = |key: &str| {
             configs.configs(topic).iter().find(|entry| entry.name == key)?.value.as_deref()
         };
         if value("message.timestamp.type") == Some("LogAppendTime") {
-            let why = "with message.timestamp.type=LogAppendTime, the brokers would replace the timestamps";
-            return Err(refused(why.into()).advise("set it to CreateTime while you load"));
+            let reason = "with message.timestamp.type=LogAppendTime, the brokers would replace the timestamps";
+            return Err(refused(reason.into()).advise("set it to CreateTime while you load"));
         }
         let limit =
             value("max.message.bytes").and_then(|text| text.parse().ok()).unwrap_or(BATCH_BYTES);

@@ -29,12 +29,12 @@ pub(crate) async fn replicate(
             return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
         }
         planner.replicate(name, factor).map_err(|unplaced| {
-            let why = match view.brokers.len() {
+            let reason = match view.brokers.len() {
                 live if live < factor => format!("each needs its own broker; live brokers: {live}"),
                 _ => format!("no other live broker that is not cordoned has space for {unplaced}"),
             };
             Failure::usage(format!("topic \"{name}\" cannot have {}", describe_factor(factor)))
-                .because(why)
+                .because(reason)
         })?;
     }
     let moves = planner.moves();

@@ -54,8 +54,8 @@ impl Stall {
     }
 
     /// Returns the failure of a command that gives up.
-    pub(super) fn failure(what: &str, why: String) -> Failure {
-        Failure::failed(what).because(why).advise("`sapwood doctor` shows what is wrong")
+    pub(super) fn failure(what: &str, reason: String) -> Failure {
+        Failure::failed(what).because(reason).advise("`sapwood doctor` shows what is wrong")
     }
 }
 

@@ -78,7 +78,7 @@ impl Parser {
     ) -> Result<Parsed, Refused> {
         let supports = |name: &str| self.args.iter().any(|arg| arg.name() == format!("--{name}"));
         let modern = Tool { script: self.prog, supports: &supports }.modernize(args);
-        let args = &modern.map_err(|why| output.error_text(why)).or(Err(Refused::Invalid))?;
+        let args = &modern.map_err(|reason| output.error_text(reason)).or(Err(Refused::Invalid))?;
         let mut state = State {
             level: Level { parser: self, command: None },
             parsed: Parsed::default(),
@@ -358,13 +358,13 @@ fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
         Type::Double => ("Double", value.trim().parse::<f64>().is_ok()),
     };
     if !is_valid {
-        let why = match arg.kind {
+        let reason = match arg.kind {
             Type::Short if value.parse::<i32>().is_ok() => {
                 format!("Value out of range. Value:\"{value}\" Radix:10")
             }
             _ => format!("For input string: \"{value}\""),
         };
-        let message = format!("could not convert '{value}' to {name} ({why})");
+        let message = format!("could not convert '{value}' to {name} ({reason})");
         return Err(Invalid::about(arg, &message));
     }
     match arg.kind {

@@ -176,7 +176,7 @@ fn source(source: ConfigSource) -> &'static str {
 /// Rejects an invalid topic name before sending a request.
 fn validate_topic(name: &str) -> Result<(), JavaException> {
     let legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-    let why = if name.is_empty() {
+    let reason = if name.is_empty() {
         "the empty string is not allowed".to_owned()
     } else if matches!(name, "." | "..") {
         "'.' or '..' is not allowed".to_owned()
@@ -189,5 +189,5 @@ fn validate_topic(name: &str) -> Result<(), JavaException> {
     } else {
         return Ok(());
     };
-    Err(JavaException::kafka("InvalidTopicException", format!("Topic name is invalid: {why}")))
+    Err(JavaException::kafka("InvalidTopicException", format!("Topic name is invalid: {reason}")))
 }

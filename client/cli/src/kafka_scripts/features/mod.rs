@@ -40,8 +40,8 @@ fn run(args: Vec<String>) -> ExitCode {
 }
 
 /// Formats the error for an invalid command line.
-fn usage_error(why: &str) -> String {
-    format!("Command line error: {why}. Type --help for help.")
+fn usage_error(reason: &str) -> String {
+    format!("Command line error: {reason}. Type --help for help.")
 }
 
 /// Runs the command, and returns the exit code.
@@ -65,8 +65,8 @@ async fn features(parsed: &Parsed, output: &mut Output) -> Result<u8, JavaExcept
     let servers = parsed.text(&BOOTSTRAP_SERVER);
     let controllers = parsed.text(&BOOTSTRAP_CONTROLLER);
     if servers.is_none() && controllers.is_none() {
-        let why = "You must specify either --bootstrap-controller or --bootstrap-server.";
-        output.error_text(usage_error(why));
+        let reason = "You must specify either --bootstrap-controller or --bootstrap-server.";
+        output.error_text(usage_error(reason));
         return Ok(1);
     }
     let client = LazyAdmin::either(servers.as_deref(), controllers.as_deref(), &config)?;
@@ -119,8 +119,8 @@ async fn describe(
 }
 
 fn name_and_level(text: &str) -> Result<(&str, i16), JavaException> {
-    let failed = |why: &str| {
-        JavaException::runtime(format!("Can't parse feature=level string {text}: {why}"))
+    let failed = |reason: &str| {
+        JavaException::runtime(format!("Can't parse feature=level string {text}: {reason}"))
     };
     let (name, level) = text.split_once('=').ok_or_else(|| failed("equals sign not found."))?;
     let name = name.trim();

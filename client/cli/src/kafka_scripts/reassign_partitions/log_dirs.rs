@@ -132,9 +132,9 @@ async fn try_moves(
                 }
                 Err(error) if error.code() == Some(ErrorCode::ReplicaNotAvailable) => {}
                 Err(error) => {
-                    let why = JavaException::from(error);
-                    let why = why.message();
-                    return Err(failed(format!("Failed to alter dir for {replica}: {why}")));
+                    let reason = JavaException::from(error);
+                    let reason = reason.message();
+                    return Err(failed(format!("Failed to alter dir for {replica}: {reason}")));
                 }
             }
         }

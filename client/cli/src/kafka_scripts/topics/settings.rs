@@ -35,7 +35,9 @@ pub(super) fn validate(configs: &[(String, String)]) -> Result<(), JavaException
     }
     for setting in settings() {
         if let Some(value) = value(setting.name) {
-            setting.check(value.trim()).map_err(|(shown, why)| setting.invalid(&shown, &why))?;
+            setting
+                .check(value.trim())
+                .map_err(|(shown, reason)| setting.invalid(&shown, &reason))?;
         }
     }
     check_lags(value("min.compaction.lag.ms"), value("max.compaction.lag.ms"))
@@ -58,13 +60,13 @@ fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), JavaExcepti
 type Violation = (String, String);
 
 impl ConfigDef {
-    fn invalid(&self, value: &str, why: &str) -> JavaException {
-        let message = format!("Invalid value {value} for configuration {}: {why}", self.name);
+    fn invalid(&self, value: &str, reason: &str) -> JavaException {
+        let message = format!("Invalid value {value} for configuration {}: {reason}", self.name);
         JavaException::new("org.apache.kafka.common.config.ConfigException", message)
     }
 
     fn check(&self, value: &str) -> Result<(), Violation> {
-        let violation = |why: String| (value.to_owned(), why);
+        let violation = |reason: String| (value.to_owned(), reason);
         let no_number = || violation(format!("Not a number of type {}", self.of_type));
         match self.of_type {
             "BOOLEAN" if !["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(value)) => {
@@ -90,7 +92,7 @@ impl ConfigDef {
     fn check_range(&self, number: f64, shown: &str) -> Result<(), Violation> {
         let limits = self.rule.strip_prefix("range ").unwrap_or_default().split(' ');
         let limits: Vec<f64> = limits.filter_map(|limit| limit.parse().ok()).collect();
-        let violation = |why: String| Err((shown.to_owned(), why));
+        let violation = |reason: String| Err((shown.to_owned(), reason));
         match limits[..] {
             [low, high, or] if number != or && !(low..=high).contains(&number) => {
                 violation(format!("Value must be between {low} and {high} or equal to {or}"))

@@ -8,8 +8,8 @@ use protocol::ids::{NodeId, TopicPartition};
 use crate::kafka_scripts::JavaException;
 
 /// Formats the final message of the tool: what failed, and why.
-pub(super) fn failed(what: impl std::fmt::Display, why: &str) -> String {
-    format!("{what}: {why}. Enable debug logging for additional detail.")
+pub(super) fn failed(what: impl std::fmt::Display, reason: &str) -> String {
+    format!("{what}: {reason}. Enable debug logging for additional detail.")
 }
 
 fn plain(error: Error) -> String {
@@ -17,23 +17,23 @@ fn plain(error: Error) -> String {
 }
 
 pub(super) fn of_describe(id: &str, error: Error) -> String {
-    let why = match error.code() {
+    let reason = match error.code() {
         Some(E::TransactionalIdNotFound) => "because the ID could not be found",
         Some(E::TransactionalIdAuthorizationFailed) => "due to authorization failure",
         Some(_) => "due to unexpected error",
         None => return plain(error),
     };
-    format!("DescribeTransactions request for transactionalId `{id}` failed {why}")
+    format!("DescribeTransactions request for transactionalId `{id}` failed {reason}")
 }
 
 pub(super) fn of_fence(id: &str, error: Error) -> String {
-    let why = match error.code() {
+    let reason = match error.code() {
         Some(E::ClusterAuthorizationFailed) => "cluster authorization failure",
         Some(E::TransactionalIdAuthorizationFailed) => "transactional ID authorization failure",
         Some(_) => "unexpected error",
         None => return plain(error),
     };
-    format!("InitProducerId request for transactionalId `{id}` failed due to {why}")
+    format!("InitProducerId request for transactionalId `{id}` failed due to {reason}")
 }
 
 pub(super) fn of_producers(
@@ -41,7 +41,7 @@ pub(super) fn of_producers(
     broker: Option<NodeId>,
     error: Error,
 ) -> String {
-    let why = match (error.code(), broker) {
+    let reason = match (error.code(), broker) {
         // Kafka's tool retries these errors for a minute, so it has no specific message for them.
         (None | Some(E::UnknownTopicOrPartition), _) => return plain(error),
         (Some(E::NotLeaderOrFollower), Some(id)) => format!("on brokerId {id}"),
@@ -50,7 +50,7 @@ pub(super) fn of_producers(
         }
         _ => "due to unexpected error".into(),
     };
-    format!("Failed to describe active producers for partition {partition} {why}")
+    format!("Failed to describe active producers for partition {partition} {reason}")
 }
 
 /// Formats the transaction to abort, like `AbortTransactionSpec.toString()` in Java.
@@ -62,7 +62,7 @@ pub(super) fn spec(partition: &TopicPartition, transaction: TransactionInPartiti
 }
 
 pub(super) fn of_abort(spec: &str, coordinator_epoch: i32, error: Error) -> String {
-    let why = match error.code() {
+    let reason = match error.code() {
         Some(E::ClusterAuthorizationFailed) => "due to cluster authorization error".into(),
         Some(E::InvalidProducerEpoch) => "due an invalid producer epoch".into(),
         Some(E::TransactionCoordinatorFenced) => format!(
@@ -71,5 +71,5 @@ pub(super) fn of_abort(spec: &str, coordinator_epoch: i32, error: Error) -> Stri
         Some(_) => format!("due to unexpected error: {}", plain(error)),
         None => return plain(error),
     };
-    format!("WriteTxnMarkers request with {spec} failed {why}")
+    format!("WriteTxnMarkers request with {spec} failed {reason}")
 }

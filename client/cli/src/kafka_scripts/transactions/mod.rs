@@ -207,8 +207,9 @@ async fn describe_producers(
     let at = broker.map_or("leader".into(), |id| format!("broker {id}"));
     let what = format!("Failed to describe producers for partition {topic_partition} on {at}");
     reach(client, "describeProducers(api=METADATA)", &what, output).await?;
-    let producers =
-        producers(client, &topic_partition, broker).await.map_err(|why| failed(what, &why))?;
+    let producers = producers(client, &topic_partition, broker)
+        .await
+        .map_err(|reason| failed(what, &reason))?;
     let row = |producer: &ActiveProducer| {
         [
             producer.id.to_string(),
@@ -241,8 +242,8 @@ async fn abort(parsed: &Parsed, client: &LazyAdmin, output: &mut Output) -> Resu
     let what = format!("Failed to abort transaction {spec}");
     reach(client, "abortTransaction(api=METADATA)", &what, output).await?;
     let aborted = client.admin.abort_transaction(&topic_partition, transaction).await;
-    let why = |error| messages::of_abort(&spec, transaction.coordinator_epoch, error);
-    aborted.map_err(|error| failed(what, &why(error)))
+    let reason = |error| messages::of_abort(&spec, transaction.coordinator_epoch, error);
+    aborted.map_err(|error| failed(what, &reason(error)))
 }
 
 /// Returns the transaction that begins at this offset.
@@ -254,7 +255,8 @@ async fn open_since(
 ) -> Result<TransactionInPartition, String> {
     let what = format!("Failed to validate producer state for partition {partition}");
     reach(client, "describeProducers(api=METADATA)", &what, output).await?;
-    let producers = producers(client, partition, None).await.map_err(|why| failed(what, &why))?;
+    let producers =
+        producers(client, partition, None).await.map_err(|reason| failed(what, &reason))?;
     let found = producers.iter().find(|producer| producer.open_since == Some(since));
     found.map(ActiveProducer::transaction).ok_or_else(|| {
         format!("Could not find any open transactions starting at offset {since} on partition {partition}")

@@ -91,7 +91,9 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     };
     let request = DefineLink { spec: with_file, is_new: true };
     let refused = RawClient::connect(here.address()).call(0, &request).error_message;
-    assert!(refused.is_some_and(|why| why.as_str().contains("cannot have ssl.keystore.location")));
+    assert!(
+        refused.is_some_and(|reason| reason.as_str().contains("cannot have ssl.keystore.location"))
+    );
 }
 
 #[test]

@@ -293,9 +293,9 @@ impl ProduceContext {
         if !image.producer_ids().is_ambiguous(id) || image.links().topic(topic.id).is_none() {
             return Ok(());
         }
-        let why = "The source of a link may have given this producer's id to another one. \
+        let reason = "The source of a link may have given this producer's id to another one. \
                    Restart the producer.";
-        Err(PartitionError::with_message(ErrorCode::PolicyViolation, why.into()))
+        Err(PartitionError::with_message(ErrorCode::PolicyViolation, reason.into()))
     }
 
     /// Refuses records for the registry's topic, with Kafka's error for internal topics.

@@ -50,8 +50,8 @@ impl Api for ShareFetchRequest {
     fn handle(mut call: Call<'_>, request: Self) -> Stage<ShareFetchResponse> {
         let version = call.version();
         let epoch = request.share_session_epoch;
-        if let Some(why) = validation_error(&request) {
-            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &why));
+        if let Some(reason) = validation_error(&request) {
+            return request.refuse(&Rejection::new(version, ErrorCode::InvalidRequest, &reason));
         }
         let ids = [&request.group_id, &request.member_id];
         let mut exchange = match Exchange::begin(&mut call, ids, epoch) {
@@ -141,8 +141,8 @@ fn subscribe(
         return Err(ApiError::new(ErrorCode::InvalidRequest, "Too many partitions do not exist."));
     };
     if !exchange.session.reserve_for_partitions() {
-        let why = "The client has used up its part of client.memory.max.bytes.";
-        return Err(ApiError::new(ErrorCode::ShareSessionLimitReached, why));
+        let reason = "The client has used up its part of client.memory.max.bytes.";
+        return Err(ApiError::new(ErrorCode::ShareSessionLimitReached, reason));
     }
     Ok(added)
 }

@@ -64,8 +64,8 @@ impl<'a> Executor<'a> {
             }
             Step::SetPassword { user, password, .. } => {
                 let read = read_password(password.as_ref());
-                let read = read.map_err(|why| {
-                    why.context(format!("cannot set the password of user {user:?}"))
+                let read = read.map_err(|reason| {
+                    reason.context(format!("cannot set the password of user {user:?}"))
                 });
                 self.passwords.insert(user.clone(), read?);
             }
@@ -199,8 +199,8 @@ impl<'a> Executor<'a> {
             });
             let Some((id, _)) = waiting.next() else { return Ok(()) };
             let doing = format!("set min.insync.replicas={required} on {resource} yet");
-            let why = format!("the new replicas of {id} are still catching up");
-            Err(Error::refused(doing, ErrorCode::NotEnoughReplicas, Some(&why)))
+            let reason = format!("the new replicas of {id} are still catching up");
+            Err(Error::refused(doing, ErrorCode::NotEnoughReplicas, Some(&reason)))
         };
         let advice = "run the command again later, or with a longer --timeout";
         cluster.retrying(check).await.map_err(|error| Failure::from(error).advise(advice))

@@ -130,17 +130,18 @@ impl Caller {
             }
         }
         if let Some(acl) = self.broker_lockout(&before, &after) {
-            let why = format!("the plan changes \"{}\" for {}", describe_acl(acl), acl.principal);
+            let reason =
+                format!("the plan changes \"{}\" for {}", describe_acl(acl), acl.principal);
             return Err(Failure::usage("the brokers could lose the permission to replicate")
-                .because(why)
+                .because(reason)
                 .advise("use --allow-lockout if no broker depends on this ACL"));
         }
         if self.principal.as_ref().is_some_and(|principal| self.super_users.contains(principal)) {
             return Ok(());
         }
-        let Some(why) = self.caller_lockout(&before, &after) else { return Ok(()) };
+        let Some(reason) = self.caller_lockout(&before, &after) else { return Ok(()) };
         let caller = self.principal.as_deref().unwrap_or("the user who runs this command");
-        Err(Failure::usage(format!("{caller} could lose the permission to change ACLs")).because(why).advise(
+        Err(Failure::usage(format!("{caller} could lose the permission to change ACLs")).because(reason).advise(
             "allow this user to Alter the cluster in the file, or use --allow-lockout if that is not needed",
         ))
     }

@@ -22,10 +22,10 @@ impl<'a> Node<'a> {
     }
 
     /// Creates the failure for a mistake in this node.
-    pub(super) fn invalid(&self, why: impl Into<String>) -> Failure {
+    pub(super) fn invalid(&self, reason: impl Into<String>) -> Failure {
         match self.path.as_str() {
-            "" => Failure::usage(why),
-            path => Failure::usage(path).because(why),
+            "" => Failure::usage(reason),
+            path => Failure::usage(path).because(reason),
         }
     }
 
@@ -126,7 +126,7 @@ impl<'a> Node<'a> {
             return Ok(Values::new());
         }
         let setting = |(key, value): (&String, &Value)| {
-            let value = setting_text(key, value).map_err(|why| self.invalid(why))?;
+            let value = setting_text(key, value).map_err(|reason| self.invalid(reason))?;
             Ok((key.clone(), value.map(|value| client::quantity::without_unit(key, &value))))
         };
         self.map()?.iter().map(setting).collect()

@@ -29,7 +29,7 @@ pub(super) fn read(path: &Path) -> Result<State, Failure> {
     let parsed = match yaml::read(&read_text(path)?) {
         Ok(document) if document.is_null() => Err(Failure::usage("the file is empty")),
         Ok(document) => state(&Node::root(&document)),
-        Err(why) => Err(Failure::usage(why)),
+        Err(reason) => Err(Failure::usage(reason)),
     };
     parsed.map_err(|failure| failure.context(format!("{} is invalid", path.display())))
 }
@@ -40,8 +40,8 @@ fn read_text(path: &Path) -> Result<String, Failure> {
     let read =
         File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
     if read.map_err(|error| Failure::other(&doing, &error))? as u64 > FILE_BYTES_MAX {
-        let why = format!("it is larger than {FILE_BYTES_MAX} bytes");
-        return Err(Failure::failed(format!("cannot {doing}")).because(why));
+        let reason = format!("it is larger than {FILE_BYTES_MAX} bytes");
+        return Err(Failure::failed(format!("cannot {doing}")).because(reason));
     }
     Ok(text)
 }
@@ -157,7 +157,7 @@ fn acls(list: &Node<'_>) -> Result<BTreeSet<Acl>, Failure> {
         item.check_keys(&keys)?;
         let (resource, name, pattern) = resource(&item)?;
         let principal = item.required("principal", |node| {
-            acl::principal(&node.name()?).map_err(|why| node.invalid(why))
+            acl::principal(&node.name()?).map_err(|reason| node.invalid(reason))
         })?;
         let host = item.optional("host", |node| match node.text()? {
             host if is_host(host) => Ok(host),

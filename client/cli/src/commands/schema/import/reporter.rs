@@ -34,8 +34,8 @@ impl<'a> Reporter<'a> {
     }
 
     /// Prints that something cannot be copied, unless the last pass has said so.
-    pub(super) fn conflict(&mut self, what: &str, why: &str) {
-        let conflict = format!("conflict: {what}: {why}");
+    pub(super) fn conflict(&mut self, what: &str, reason: &str) {
+        let conflict = format!("conflict: {what}: {reason}");
         if !self.conflicts.contains(&conflict) {
             print_error(&conflict);
         }

@@ -48,8 +48,8 @@ impl Settings {
                 } else {
                     Some(format!("it is {}, but {} in the target", json!(wanted), json!(present)))
                 };
-                if let Some(why) = refusal {
-                    reporter.conflict(&what, &why);
+                if let Some(reason) = refusal {
+                    reporter.conflict(&what, &reason);
                     continue;
                 }
                 reporter.copied(&format!("{what}: {}", shown(setting, wanted)))?;

@@ -57,8 +57,8 @@ impl<'a, 'out> Versions<'a, 'out> {
         let wanted = &self.wanted.versions[key];
         let Some(present) = self.present.versions.get(key) else { return Ok(()) };
         if present.id != wanted.id {
-            let why = format!("its id is {}, but {} in the target", wanted.id, present.id);
-            self.diverge(key, &why);
+            let reason = format!("its id is {}, but {} in the target", wanted.id, present.id);
+            self.diverge(key, &reason);
         } else if !self.is_same_schema(key, wanted, present).await? {
             self.diverge(key, "the target has another schema");
         } else if self.present.deleted.contains(key) && !self.wanted.deleted.contains(key) {
@@ -86,8 +86,8 @@ impl<'a, 'out> Versions<'a, 'out> {
         }
     }
 
-    fn diverge(&mut self, key: &'a VersionKey, why: &str) {
-        self.reporter.conflict(&key.to_string(), &format!("{why}, so the subject is left out"));
+    fn diverge(&mut self, key: &'a VersionKey, reason: &str) {
+        self.reporter.conflict(&key.to_string(), &format!("{reason}, so the subject is left out"));
         self.diverged.insert(key.subject.clone());
         self.missing.insert(key);
     }
@@ -106,8 +106,8 @@ impl<'a, 'out> Versions<'a, 'out> {
             None => self.target.register(key, stored).await?,
         };
         let what = format!("{key} with id {}", stored.id);
-        let Some(why) = refusal else { return Ok(self.reporter.copied(&what)?) };
-        self.reporter.conflict(&what, &why);
+        let Some(reason) = refusal else { return Ok(self.reporter.copied(&what)?) };
+        self.reporter.conflict(&what, &reason);
         self.missing.insert(key);
         Ok(())
     }
@@ -121,7 +121,7 @@ impl<'a, 'out> Versions<'a, 'out> {
         let what = format!("the soft deletion of {key}");
         match self.target.delete(key).await? {
             None => self.reporter.copied(&what)?,
-            Some(why) => self.reporter.conflict(&what, &why),
+            Some(reason) => self.reporter.conflict(&what, &reason),
         }
         Ok(())
     }

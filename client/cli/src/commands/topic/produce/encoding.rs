@@ -126,10 +126,10 @@ impl Encoder {
                 .because(error.to_string().replace(" at line 1 column ", " at column "))
                 .advise("write each record on one line, and strings in double quotes")
         })?;
-        let payload = self.schema.encode(&value, self.message.as_deref()).map_err(|why| {
+        let payload = self.schema.encode(&value, self.message.as_deref()).map_err(|reason| {
             let command = command_line("sapwood schema get", name, "");
             Failure::failed(format!("the {part} in line {line} does not fit the schema {name}"))
-                .because(why)
+                .because(reason)
                 .advise(format!("`{command}` shows the schema"))
         })?;
         // Parsing has rounded any long numbers, so JSON stays as it was written.

@@ -247,10 +247,10 @@ impl Input<'_> {
         match self.delimiter {
             Some(delimiter) => Ok(split(self.template, delimiter, text)),
             None if self.is_json => {
-                client::record_json::parse(&text, self.template).map_err(|why| {
+                client::record_json::parse(&text, self.template).map_err(|reason| {
                     let start: String = String::from_utf8_lossy(&text).chars().take(60).collect();
                     Failure::failed(format!("the line that begins with {start:?} is not a record"))
-                        .because(why)
+                        .because(reason)
                 })
             }
             None => self.format.record(self.template, &text),

@@ -59,7 +59,7 @@ pub(super) async fn delete_after_reset(
         invocation.parsed.values(DELETE_INTERNAL_TOPIC)?
     };
     if let Err(exception) = delete(invocation, &topics).await {
-        let why = if exception.class()
+        let reason = if exception.class()
             == JavaException::of_code(ErrorCode::UnknownTopicOrPartition, None).class()
         {
             "because the topics do not exist.".to_owned()
@@ -68,7 +68,7 @@ pub(super) async fn delete_after_reset(
         };
         print_error(
             output,
-            &format!("Deleting internal topics for group '{}' failed {why}", group.group),
+            &format!("Deleting internal topics for group '{}' failed {reason}", group.group),
         );
     }
     Ok(())
