@@ -47,7 +47,7 @@ pub enum Error {
     TimedOut {
         /// The operation, as a phrase that follows "while": "waiting for Metadata from
         /// 127.0.0.1:9092".
-        doing: String,
+        operation: String,
         /// The time limit.
         after: Duration,
     },
@@ -66,7 +66,7 @@ pub enum Error {
     /// The broker answered with an error code.
     Refused {
         /// The operation, as a phrase: `create topic "x"`.
-        doing: String,
+        operation: String,
         /// Kafka's error code.
         code: ErrorCode,
         /// The broker's message, if it sent one.
@@ -106,9 +106,9 @@ pub enum Kind {
 
 impl Error {
     /// Creates an error from an error code in a response, and the operation that failed.
-    pub fn refused(doing: impl Into<String>, code: ErrorCode, message: Option<&str>) -> Self {
+    pub fn refused(operation: impl Into<String>, code: ErrorCode, message: Option<&str>) -> Self {
         let message = message.filter(|text| !text.is_empty()).map(str::to_owned);
-        Self::Refused { doing: doing.into(), code, message }
+        Self::Refused { operation: operation.into(), code, message }
     }
 
     /// Returns `Ok` if `code` is 0. An unknown code becomes UNKNOWN_SERVER_ERROR, with the code in
@@ -116,15 +116,15 @@ impl Error {
     pub fn check(
         code: i16,
         message: Option<&str>,
-        doing: impl FnOnce() -> String,
+        operation: impl FnOnce() -> String,
     ) -> Result<(), Self> {
         match ErrorCode::from_code(code) {
             Some(ErrorCode::None) => Ok(()),
-            Some(code) => Err(Self::refused(doing(), code, message)),
+            Some(code) => Err(Self::refused(operation(), code, message)),
             None => {
                 let unknown = format!("the broker returned the unknown error code {code}");
                 let code = ErrorCode::UnknownServerError;
-                Err(Self::refused(doing(), code, Some(message.unwrap_or(&unknown))))
+                Err(Self::refused(operation(), code, Some(message.unwrap_or(&unknown))))
             }
         }
     }
@@ -210,14 +210,14 @@ impl Error {
                 )
             }
             Self::Disconnected { address, .. } => format!("lost the connection to {address}"),
-            Self::TimedOut { doing, after } => {
-                format!("timed out after {} while {doing}", Seconds(*after))
+            Self::TimedOut { operation, after } => {
+                format!("timed out after {} while {operation}", Seconds(*after))
             }
             Self::Unsupported { address, .. } => {
                 format!("{address} is incompatible with this client")
             }
             Self::Controller { address } => format!("{address} is a controller, not a broker"),
-            Self::Refused { doing, .. } => format!("cannot {doing}"),
+            Self::Refused { operation, .. } => format!("cannot {operation}"),
             Self::Malformed { address, .. } => format!("{address} does not speak Kafka's protocol"),
             Self::Invalid(what) => what.clone(),
             Self::Closed => "the client was closed before the operation finished".into(),

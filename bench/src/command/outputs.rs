@@ -78,6 +78,6 @@ pub(super) fn write_result(
 
 /// Writes a file.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let doing = format!("write {}", path.display());
-    std::fs::write(path, text).map_err(|error| Failure::other(&doing, &error))
+    let operation = format!("write {}", path.display());
+    std::fs::write(path, text).map_err(|error| Failure::other(&operation, &error))
 }

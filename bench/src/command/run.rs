@@ -107,8 +107,9 @@ impl Run {
         let given = workload.payload_file.as_deref().filter(|_| !workload.use_randomized_payloads);
         let content = match given.map(|file| (file, find(&self.workload, file))) {
             Some((_, Some(path))) => {
-                let doing = format!("read {}", path.display());
-                let bytes = std::fs::read(&path).map_err(|error| Failure::other(&doing, &error))?;
+                let operation = format!("read {}", path.display());
+                let bytes =
+                    std::fs::read(&path).map_err(|error| Failure::other(&operation, &error))?;
                 Content::Given(vec![Bytes::from(bytes)])
             }
             Some((file, None)) => {

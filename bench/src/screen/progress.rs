@@ -44,10 +44,14 @@ impl Progress {
     }
 
     /// Begins a run at this rate.
-    pub(crate) fn begin(&mut self, rate: f64, doing: &str, part: Range<f64>) {
+    pub(crate) fn begin(&mut self, rate: f64, operation: &str, part: Range<f64>) {
         self.part = part;
         self.advance(0.0);
-        self.bar.set_message(format!("{}› {:>19}  {doing}…", self.lines, records_per_second(rate)));
+        self.bar.set_message(format!(
+            "{}› {:>19}  {operation}…",
+            self.lines,
+            records_per_second(rate)
+        ));
     }
 
     /// Shows that this share of the current run is over.

@@ -158,11 +158,11 @@ impl ClusterQuery {
     pub(crate) async fn ask_all<T, E: Extension<Response = Vec<T>>>(
         &self,
         request: &E,
-        doing: &str,
+        operation: &str,
     ) -> Vec<(NodeId, T)> {
         let mut requests = Vec::new();
         for &id in &self.reachable {
-            requests.push(async move { Ok((id, self.admin.ask(id, request, doing).await?)) });
+            requests.push(async move { Ok((id, self.admin.ask(id, request, operation).await?)) });
         }
         self.get_all(requests)
             .await
@@ -286,8 +286,9 @@ impl ClusterQuery {
 /// Fetches the metadata of a topic. Fails if the topic does not exist, or if the user may not
 /// describe it.
 pub(crate) async fn require_topic(cluster: &Cluster, name: &str) -> Result<Arc<Topic>, Error> {
-    let doing = || format!("find topic \"{name}\"");
-    let missing = || Error::refused(doing(), protocol::ErrorCode::UnknownTopicOrPartition, None);
+    let operation = || format!("find topic \"{name}\"");
+    let missing =
+        || Error::refused(operation(), protocol::ErrorCode::UnknownTopicOrPartition, None);
     let name = TopicName::new(name).map_err(|_| missing())?;
     let view = cluster.require(std::slice::from_ref(&name)).await?;
     view.topics.get(&name).cloned().ok_or_else(missing)
@@ -301,7 +302,7 @@ async fn probe(cluster: &Cluster, id: NodeId) -> Result<(), Error> {
 }
 
 pub(crate) fn timed_out(after: Duration) -> Error {
-    Error::TimedOut { doing: "waiting for a broker".into(), after }
+    Error::TimedOut { operation: "waiting for a broker".into(), after }
 }
 
 /// Formats an error as a sentence.

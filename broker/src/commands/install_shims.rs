@@ -66,8 +66,8 @@ impl InstallShims {
         Ok(if exists { "replaced" } else { "created" })
     }
 
-    fn failure(&self, doing: &str, path: &Path, error: &io::Error) -> Failure {
-        let failure = Failure::other(&format!("{doing} {}", path.display()), error);
+    fn failure(&self, operation: &str, path: &Path, error: &io::Error) -> Failure {
+        let failure = Failure::other(&format!("{operation} {}", path.display()), error);
         match error.kind() {
             io::ErrorKind::AlreadyExists => failure.advise("--force replaces it"),
             _ => failure,

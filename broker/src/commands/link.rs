@@ -96,12 +96,13 @@ impl ImportUsers {
 fn read(path: &Path) -> Result<KafkaMetadata, Failure> {
     let inner = path.join(METADATA_DIR);
     let path = if inner.is_dir() { inner.as_path() } else { path };
-    let doing = format!("read Kafka's metadata from {}", path.display());
+    let operation = format!("read Kafka's metadata from {}", path.display());
     if path.is_dir() {
-        return kraft::read_dir(&AnyDisk::OS, path).map_err(|error| Failure::other(&doing, &error));
+        return kraft::read_dir(&AnyDisk::OS, path)
+            .map_err(|error| Failure::other(&operation, &error));
     }
-    let bytes = std::fs::read(path).map_err(|error| Failure::other(&doing, &error))?;
-    kraft::read_snapshot(bytes.into()).map_err(|error| Failure::other(&doing, &error))
+    let bytes = std::fs::read(path).map_err(|error| Failure::other(&operation, &error))?;
+    kraft::read_snapshot(bytes.into()).map_err(|error| Failure::other(&operation, &error))
 }
 
 fn link_user(name: &str, hash: ScramHash, credential: &ScramCredential) -> LinkUser {

@@ -21,13 +21,13 @@ pub(crate) fn record(missing: MissingPermission) {
 
 /// Returns the command that grants the missing permission that caused `error`.
 pub(crate) fn advice(error: &Error) -> Option<String> {
-    let Error::Refused { doing, code, message } = error else { return None };
+    let Error::Refused { operation, code, message } = error else { return None };
     // A setting of a group needs a permission on another resource, which only the message names.
     let needed = message.as_ref().and_then(|message| message.rsplit_once(" on topic "));
     if let Some(topic) = needed.and_then(|(_, rest)| rest.strip_suffix('.')) {
         return acl_advice(*code, &format!("use topic \"{topic}\""));
     }
-    acl_advice(*code, doing)
+    acl_advice(*code, operation)
 }
 
 /// Like [`advice`], for a request that the schema registry has denied with this message.
@@ -40,8 +40,8 @@ pub(crate) fn registry_advice(message: &str) -> Option<String> {
     acl_advice(ErrorCode::TopicAuthorizationFailed, &format!("use topic \"{topic}\""))
 }
 
-/// Returns the advice for an error with this code. `doing` may name the resource.
-fn acl_advice(code: ErrorCode, doing: &str) -> Option<String> {
+/// Returns the advice for an error with this code. `action` may name the resource.
+fn acl_advice(code: ErrorCode, action: &str) -> Option<String> {
     let (resource, flag, noun) = match code {
         ErrorCode::TopicAuthorizationFailed => (ResourceType::Topic, "--topic", "topic"),
         ErrorCode::GroupAuthorizationFailed => (ResourceType::Group, "--group", "group"),
@@ -59,7 +59,7 @@ fn acl_advice(code: ErrorCode, doing: &str) -> Option<String> {
         // The broker reports one denial of a request, and hides a name that the user may not
         // describe. The error is about one item, and has its name as the user has given it.
         let reported = Some(missing.name.as_str()).filter(|name| !name.is_empty());
-        let name = quoted_after(noun, doing).or(reported);
+        let name = quoted_after(noun, action).or(reported);
         target += &format!(" {}", name.map_or_else(|| noun.to_uppercase(), shell_word));
     }
     let user = shell_word(&missing.principal);

@@ -97,9 +97,9 @@ impl Failure {
     }
 
     /// Creates a failure from a local error, such as an I/O error. The message is "cannot" followed
-    /// by `doing`.
-    pub fn other(doing: &str, error: &dyn std::error::Error) -> Self {
-        Self::failed(format!("cannot {doing}")).because(error.to_string())
+    /// by `operation`.
+    pub fn other(operation: &str, error: &dyn std::error::Error) -> Self {
+        Self::failed(format!("cannot {operation}")).because(error.to_string())
     }
 
     /// Creates an outcome that has an exit code, but no message.

@@ -76,8 +76,8 @@ impl Admin {
             .with_operation(wire.operation)
             .with_permission_type(wire.permission_type);
         let response = self.cluster.any().await?.call(&request).await?;
-        let doing = || "list ACLs".to_owned();
-        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let operation = || "list ACLs".to_owned();
+        Error::check(response.error_code, response.error_message.as_deref(), operation)?;
         let resources = response.resources.iter().flat_map(|resource| {
             resource.acls.iter().filter_map(|acl| {
                 Some(Acl {
@@ -110,10 +110,10 @@ impl Admin {
         let request = &CreateAclsRequest::default().with_creations(creations.collect());
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "create ACLs".to_owned();
+            let operation = || "create ACLs".to_owned();
             let results = response.results.iter();
             Ok(results
-                .map(|one| Error::check(one.error_code, one.error_message.as_deref(), doing))
+                .map(|one| Error::check(one.error_code, one.error_message.as_deref(), operation))
                 .collect())
         })
         .await
@@ -126,10 +126,10 @@ impl Admin {
         let request = &DeleteAclsRequest::default().with_filters(filters);
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "delete ACLs".to_owned();
+            let operation = || "delete ACLs".to_owned();
             let mut deleted = Vec::new();
             for result in &response.filter_results {
-                Error::check(result.error_code, result.error_message.as_deref(), doing)?;
+                Error::check(result.error_code, result.error_message.as_deref(), operation)?;
                 deleted.extend(result.matching_acls.iter().filter_map(|acl| {
                     Some(Acl {
                         resource: ResourceType::from_code(acl.resource_type)?,

@@ -231,11 +231,13 @@ impl Admin {
             .await?;
         let outcome = |resource: &Resource| {
             let name = resource.name();
-            let doing = || format!("change the settings of {resource}");
+            let operation = || format!("change the settings of {resource}");
             let result = response.responses.iter().find(|result| *result.resource_name == *name);
             result.map_or_else(
-                || Err(Error::refused(doing(), ErrorCode::UnknownServerError, None)),
-                |result| Error::check(result.error_code, result.error_message.as_deref(), doing),
+                || Err(Error::refused(operation(), ErrorCode::UnknownServerError, None)),
+                |result| {
+                    Error::check(result.error_code, result.error_message.as_deref(), operation)
+                },
             )
         };
         Ok(resources.iter().map(outcome).collect())

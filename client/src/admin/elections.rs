@@ -64,8 +64,8 @@ impl Admin {
                 topic.partition_result.iter().filter_map(|result| {
                     let id = named(&topic.topic, result.partition_id)?;
                     let message = result.error_message.as_deref();
-                    let doing = || format!("elect a leader for {id}");
-                    let done = Error::check(result.error_code, message, doing);
+                    let operation = || format!("elect a leader for {id}");
+                    let done = Error::check(result.error_code, message, operation);
                     Some((id, done))
                 })
             });

@@ -20,24 +20,28 @@ use crate::connection::Connection;
 use crate::error::Error;
 
 impl Admin {
-    /// Sends an extension to one broker. `doing` completes "cannot …" in an error.
+    /// Sends an extension to one broker. `operation` completes "cannot …" in an error.
     pub async fn ask<E: Extension>(
         &self,
         broker: NodeId,
         request: &E,
-        doing: &str,
+        operation: &str,
     ) -> Result<E::Response, Error> {
-        call_extension(&self.cluster.node(broker, ConnectionType::Ordinary).await?, request, doing)
-            .await
+        call_extension(
+            &self.cluster.node(broker, ConnectionType::Ordinary).await?,
+            request,
+            operation,
+        )
+        .await
     }
 
     /// Sends an extension to any broker.
     pub async fn ask_any<E: Extension>(
         &self,
         request: &E,
-        doing: &str,
+        operation: &str,
     ) -> Result<E::Response, Error> {
-        call_extension(&self.cluster.any().await?, request, doing).await
+        call_extension(&self.cluster.any().await?, request, operation).await
     }
 
     /// Sends an extension to all live brokers, and returns each item with its broker. Fails if none
@@ -45,11 +49,11 @@ impl Admin {
     pub async fn ask_all<T, E: Extension<Response = Vec<T>>>(
         &self,
         request: &E,
-        doing: &str,
+        operation: &str,
     ) -> Result<PartialList<(NodeId, T)>, Error> {
         let view = self.cluster.refresh(TopicSelection::Brokers).await?;
         let ask = async |id: NodeId| {
-            Ok(self.ask(id, request, doing).await?.into_iter().map(|item| (id, item)).collect())
+            Ok(self.ask(id, request, operation).await?.into_iter().map(|item| (id, item)).collect())
         };
         let lists: Vec<Result<Vec<_>, Error>> =
             join_all(view.brokers.keys().copied().map(ask)).await;
@@ -119,7 +123,7 @@ impl Admin {
     }
 }
 
-/// Sends an extension over a connection. `doing` names the purpose in an error, such as
+/// Sends an extension over a connection. `operation` names the purpose in an error, such as
 /// `list failures`.
 ///
 /// # Errors
@@ -128,13 +132,13 @@ impl Admin {
 pub async fn call_extension<E: Extension>(
     connection: &Connection,
     request: &E,
-    doing: &str,
+    operation: &str,
 ) -> Result<E::Response, Error> {
     let address = connection.address().clone();
     let reason = format!("{address} does not support this; it needs Sapwood");
-    let unsupported = || Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&reason));
+    let unsupported = || Error::refused(operation, ErrorCode::UnsupportedVersion, Some(&reason));
     connection.versions().pick(ApiKey::DescribeCluster, &address).map_err(|_| unsupported())?;
-    call_if_known(connection, request, doing, Duration::ZERO).await?.ok_or_else(unsupported)
+    call_if_known(connection, request, operation, Duration::ZERO).await?.ok_or_else(unsupported)
 }
 
 /// Sends an extension, on which the broker may spend `wait` beyond the request timeout. Returns
@@ -142,12 +146,12 @@ pub async fn call_extension<E: Extension>(
 pub(super) async fn call_if_known<E: Extension>(
     connection: &Connection,
     request: &E,
-    doing: &str,
+    operation: &str,
     wait: Duration,
 ) -> Result<Option<E::Response>, Error> {
     let version = connection.versions().pick(ApiKey::DescribeCluster, connection.address())?;
     let reply = connection.send(request, version, wait).await?.await?;
-    Error::check(reply.error_code, reply.error_message.as_deref(), || doing.to_owned())?;
+    Error::check(reply.error_code, reply.error_message.as_deref(), || operation.to_owned())?;
     Ok(reply.content)
 }
 

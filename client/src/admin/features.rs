@@ -61,8 +61,8 @@ impl Admin {
             None => self.cluster.any().await?,
         };
         let response = connection.call(&api_versions_request()).await?;
-        let doing = || format!("get the features of {}", connection.address());
-        Error::check(response.error_code, None, doing)?;
+        let operation = || format!("get the features of {}", connection.address());
+        Error::check(response.error_code, None, operation)?;
         let level = |name: &str| {
             let finalized =
                 response.finalized_features.iter().find(|one| one.name.as_str() == name);
@@ -99,11 +99,11 @@ impl Admin {
             .with_validate_only(validate_only);
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "update the features of the cluster".to_owned();
-            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            let operation = || "update the features of the cluster".to_owned();
+            Error::check(response.error_code, response.error_message.as_deref(), operation)?;
             response.results.iter().try_for_each(|one| {
-                let doing = || format!("update {}", one.feature.as_str());
-                Error::check(one.error_code, one.error_message.as_deref(), doing)
+                let operation = || format!("update {}", one.feature.as_str());
+                Error::check(one.error_code, one.error_message.as_deref(), operation)
             })
         })
         .await

@@ -127,8 +127,8 @@ impl Admin {
             .retrying(|| async {
                 let connection = self.cluster.node(id, ConnectionType::Ordinary).await?;
                 let response = connection.call(&ListGroupsRequest::default()).await?;
-                let doing = || format!("list the groups of broker {id}");
-                Error::check(response.error_code, None, doing)?;
+                let operation = || format!("list the groups of broker {id}");
+                Error::check(response.error_code, None, operation)?;
                 let known = |text: &StrBytes| Some(text.to_string()).filter(|t| !t.is_empty());
                 let groups = response.groups.iter().map(|group| ListedGroup {
                     group: group.group_id.to_string(),
@@ -266,8 +266,8 @@ async fn describe_consumers(
     if absent_codes.iter().any(|code| code.code() == found.error_code) {
         return Ok(None);
     }
-    let doing = || format!("describe group \"{group}\"");
-    Error::check(found.error_code, found.error_message.as_deref(), doing)?;
+    let operation = || format!("describe group \"{group}\"");
+    Error::check(found.error_code, found.error_message.as_deref(), operation)?;
     Ok(Some(GroupDescription {
         group: group.to_owned(),
         group_type: GroupType::Consumer,
@@ -297,8 +297,8 @@ fn consumer(member: &consumer_group_describe_response::Member) -> GroupMember {
 
 fn description(group: &DescribedGroup, coordinator: NodeId) -> Result<GroupDescription, Error> {
     let name = group.group_id.to_string();
-    let doing = || format!("describe group \"{name}\"");
-    Error::check(group.error_code, group.error_message.as_deref(), doing)?;
+    let operation = || format!("describe group \"{name}\"");
+    Error::check(group.error_code, group.error_message.as_deref(), operation)?;
     if group.group_state.as_str() == "Dead" {
         return Err(not_found(&name));
     }

@@ -29,23 +29,23 @@ impl Admin {
     /// Creates a link. The broker connects to the source first, and fails if it cannot.
     #[boxed]
     pub async fn create_link(&self, spec: LinkSpec) -> Result<(), Error> {
-        let doing = format!("create link \"{}\"", spec.name);
-        self.change_links(&DefineLink { spec, is_new: true }, &doing).await
+        let operation = format!("create link \"{}\"", spec.name);
+        self.change_links(&DefineLink { spec, is_new: true }, &operation).await
     }
 
     /// Replaces the definition of a link, for example to change its credentials or its topics.
     #[boxed]
     pub async fn update_link(&self, spec: LinkSpec) -> Result<(), Error> {
-        let doing = format!("update link \"{}\"", spec.name);
-        self.change_links(&DefineLink { spec, is_new: false }, &doing).await
+        let operation = format!("update link \"{}\"", spec.name);
+        self.change_links(&DefineLink { spec, is_new: false }, &operation).await
     }
 
     /// Changes the state of linked topics, and returns the checks. If one of them has failed,
     /// nothing was changed.
     #[boxed]
     pub async fn change_link(&self, change: LinkChange) -> Result<Vec<LinkCheck>, Error> {
-        let doing = format!("{} link \"{}\"", change.action, change.link);
-        self.change_links(&ChangeLink { change }, &doing).await
+        let operation = format!("{} link \"{}\"", change.action, change.link);
+        self.change_links(&ChangeLink { change }, &operation).await
     }
 
     /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace
@@ -105,23 +105,23 @@ impl Admin {
     async fn change_links<E: Extension>(
         &self,
         request: &E,
-        doing: &str,
+        operation: &str,
     ) -> Result<E::Response, Error> {
-        call(&self.cluster.any().await?, request, doing, CHANGE_WAIT).await
+        call(&self.cluster.any().await?, request, operation, CHANGE_WAIT).await
     }
 }
 
 async fn call<E: Extension>(
     connection: &Connection,
     request: &E,
-    doing: &str,
+    operation: &str,
     wait: Duration,
 ) -> Result<E::Response, Error> {
-    call_if_known(connection, request, doing, wait).await?.ok_or_else(|| {
+    call_if_known(connection, request, operation, wait).await?.ok_or_else(|| {
         let address = connection.address();
         let reason =
             format!("{address} has no links; connect to the Sapwood cluster, not to Kafka");
-        Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&reason))
+        Error::refused(operation, ErrorCode::UnsupportedVersion, Some(&reason))
     })
 }
 

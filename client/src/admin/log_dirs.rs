@@ -162,8 +162,8 @@ impl Admin {
                 let topic_partition =
                     TopicPartition { topic, partition: PartitionIndex(result.partition_index) };
                 let path = targets.get(&topic_partition)?;
-                let doing = || format!("move {topic_partition} to {path} on broker {broker}");
-                let outcome = Error::check(result.error_code, None, doing);
+                let operation = || format!("move {topic_partition} to {path} on broker {broker}");
+                let outcome = Error::check(result.error_code, None, operation);
                 Some((topic_partition, outcome))
             })
         });
@@ -185,8 +185,8 @@ impl Admin {
         let connection = self.cluster.node(id, ConnectionType::Ordinary).await?;
         let request = DescribeLogDirsRequest::default().with_topics(topics);
         let response = connection.call(&request).await?;
-        let doing = || format!("describe the log directories of broker {id}");
-        Error::check(response.error_code, None, doing)?;
+        let operation = || format!("describe the log directories of broker {id}");
+        Error::check(response.error_code, None, operation)?;
         Ok(response)
     }
 }

@@ -190,8 +190,8 @@ impl Admin {
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 let response = connection.call(request).await?;
-                let doing = || format!("delete offsets of group \"{group}\"");
-                Error::check(response.error_code, None, doing)?;
+                let operation = || format!("delete offsets of group \"{group}\"");
+                Error::check(response.error_code, None, operation)?;
                 let mut each = ItemResults::new();
                 for topic in &response.topics {
                     let Ok(name) = TopicName::new(&topic.name) else { continue };
@@ -199,7 +199,7 @@ impl Admin {
                         let index = PartitionIndex(partition.partition_index);
                         let topic_partition =
                             TopicPartition { topic: name.clone(), partition: index };
-                        (topic_partition, Error::check(partition.error_code, None, doing))
+                        (topic_partition, Error::check(partition.error_code, None, operation))
                     }));
                 }
                 Ok(each)

@@ -189,8 +189,8 @@ fn producers(
     partition: &TopicPartition,
     response: &PartitionResponse,
 ) -> Result<Vec<ActiveProducer>, Error> {
-    let doing = || format!("describe the producers of {partition}");
-    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    let operation = || format!("describe the producers of {partition}");
+    Error::check(response.error_code, response.error_message.as_deref(), operation)?;
     Ok(response.active_producers.iter().map(producer).collect())
 }
 

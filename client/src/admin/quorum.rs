@@ -57,13 +57,13 @@ impl Admin {
         let request = &DescribeQuorumRequest::default().with_topics(vec![topic]);
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "describe the metadata quorum".to_owned();
-            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            let operation = || "describe the metadata quorum".to_owned();
+            Error::check(response.error_code, response.error_message.as_deref(), operation)?;
             let missing =
                 || Error::Invalid("the response does not contain the metadata partition".into());
             let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             let partition = partitions.next().ok_or_else(missing)?;
-            Error::check(partition.error_code, partition.error_message.as_deref(), doing)?;
+            Error::check(partition.error_code, partition.error_message.as_deref(), operation)?;
             Ok(quorum(partition, &response.nodes))
         })
         .await
@@ -110,8 +110,8 @@ impl Admin {
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || format!("add controller {} to the voters", voter.node);
-            Error::check(response.error_code, response.error_message.as_deref(), doing)
+            let operation = || format!("add controller {} to the voters", voter.node);
+            Error::check(response.error_code, response.error_message.as_deref(), operation)
         })
         .await
     }
@@ -125,8 +125,8 @@ impl Admin {
             .with_voter_directory_id(Uuid::from_bytes(voter.directory));
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || format!("remove controller {} from the voters", voter.node);
-            Error::check(response.error_code, response.error_message.as_deref(), doing)
+            let operation = || format!("remove controller {} from the voters", voter.node);
+            Error::check(response.error_code, response.error_message.as_deref(), operation)
         })
         .await
     }

@@ -36,8 +36,8 @@ impl Admin {
             .with_components(components.collect())
             .with_strict(!filter.is_empty());
         let response = self.cluster.any().await?.call(&request).await?;
-        let doing = || "list the quotas".to_owned();
-        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let operation = || "list the quotas".to_owned();
+        Error::check(response.error_code, response.error_message.as_deref(), operation)?;
         let entries = response.entries.unwrap_or_default().into_iter().map(|entry| {
             let name = |name: Option<protocol::StrBytes>| name.map(|name| name.to_string());
             let entity = entry.entity.into_iter();
@@ -91,13 +91,13 @@ impl Admin {
             .with_validate_only(validate_only);
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "change a quota".to_owned();
+            let operation = || "change a quota".to_owned();
             let unknown = (ErrorCode::UnknownServerError.code(), None);
             let (code, message) = response
                 .entries
                 .first()
                 .map_or(unknown, |one| (one.error_code, one.error_message.as_deref()));
-            Error::check(code, message, doing)
+            Error::check(code, message, operation)
         })
         .await
     }

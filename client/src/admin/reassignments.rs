@@ -93,15 +93,15 @@ impl Admin {
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "reassign partitions".to_owned();
-            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            let operation = || "reassign partitions".to_owned();
+            Error::check(response.error_code, response.error_message.as_deref(), operation)?;
             let mut each = Vec::with_capacity(targets.len());
             for topic in &response.responses {
                 for partition in &topic.partitions {
                     let Some(id) = named(&topic.name, partition.partition_index) else { continue };
                     let message = partition.error_message.as_deref();
-                    let doing = || format!("reassign {id}");
-                    let done = Error::check(partition.error_code, message, doing);
+                    let operation = || format!("reassign {id}");
+                    let done = Error::check(partition.error_code, message, operation);
                     each.push((id, done));
                 }
             }
@@ -118,8 +118,8 @@ impl Admin {
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || "list partition reassignments".to_owned();
-            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            let operation = || "list partition reassignments".to_owned();
+            Error::check(response.error_code, response.error_message.as_deref(), operation)?;
             let partitions = response.topics.iter().flat_map(|topic| {
                 topic.partitions.iter().filter_map(|partition| {
                     let reassignment = Reassignment {

@@ -59,8 +59,8 @@ impl Admin {
             each.extend(topic.partitions.iter().map(|partition| {
                 let index = PartitionIndex(partition.partition_index);
                 let topic_partition = TopicPartition { topic: name.clone(), partition: index };
-                let doing = || format!("delete records of {topic_partition}");
-                let checked = Error::check(partition.error_code, None, doing);
+                let operation = || format!("delete records of {topic_partition}");
+                let checked = Error::check(partition.error_code, None, operation);
                 (topic_partition, checked.map(|()| Offset(partition.low_watermark)))
             }));
         }

@@ -59,12 +59,12 @@ impl Admin {
         let request = &DescribeShareGroupOffsetsRequest {
             groups: vec![WantedGroup { group_id: text(group), topics: None }],
         };
-        let doing = || format!("read the offsets of share group \"{group}\"");
+        let operation = || format!("read the offsets of share group \"{group}\"");
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 let found =
                     connection.call(request).await?.groups.pop().ok_or_else(|| not_found(group))?;
-                Error::check(found.error_code, found.error_message.as_deref(), doing)?;
+                Error::check(found.error_code, found.error_message.as_deref(), operation)?;
                 let mut offsets = BTreeMap::new();
                 for topic in &found.topics {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
@@ -72,7 +72,7 @@ impl Admin {
                         Error::check(
                             partition.error_code,
                             partition.error_message.as_deref(),
-                            doing,
+                            operation,
                         )?;
                         let start =
                             (partition.start_offset >= 0).then_some(Offset(partition.start_offset));
@@ -117,11 +117,11 @@ impl Admin {
         let topics =
             by_topic(partitions, |name, partitions| AlterTopic { topic_name: name.0, partitions });
         let request = &AlterShareGroupOffsetsRequest { group_id: text(group), topics };
-        let doing = || format!("set the offsets of share group \"{group}\"");
+        let operation = || format!("set the offsets of share group \"{group}\"");
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 let response = connection.call(request).await?;
-                Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+                Error::check(response.error_code, response.error_message.as_deref(), operation)?;
                 let mut each = ItemResults::new();
                 for topic in &response.responses {
                     let Ok(name) = TopicName::new(&topic.topic_name) else { continue };
@@ -135,7 +135,7 @@ impl Admin {
                             Error::check(
                                 partition.error_code,
                                 partition.error_message.as_deref(),
-                                doing,
+                                operation,
                             ),
                         )
                     }));
@@ -155,17 +155,21 @@ impl Admin {
     ) -> Result<ItemResults<String, ()>, Error> {
         let topics = topics.iter().map(|name| DeleteTopic { topic_name: text(name) }).collect();
         let request = &DeleteShareGroupOffsetsRequest { group_id: text(group), topics };
-        let doing = || format!("delete offsets of share group \"{group}\"");
+        let operation = || format!("delete offsets of share group \"{group}\"");
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 let response = connection.call(request).await?;
-                Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+                Error::check(response.error_code, response.error_message.as_deref(), operation)?;
                 let each = response.responses.iter();
                 Ok(each
                     .map(|topic| {
                         (
                             topic.topic_name.to_string(),
-                            Error::check(topic.error_code, topic.error_message.as_deref(), doing),
+                            Error::check(
+                                topic.error_code,
+                                topic.error_message.as_deref(),
+                                operation,
+                            ),
                         )
                     })
                     .collect())

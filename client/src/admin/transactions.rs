@@ -94,8 +94,8 @@ impl Admin {
                     return Err(Error::Unsupported { address: connection.address().clone(), what });
                 }
                 let response = connection.call(&request(filter)).await?;
-                let doing = || format!("list the transactions of broker {id}");
-                Error::check(response.error_code, None, doing)?;
+                let operation = || format!("list the transactions of broker {id}");
+                Error::check(response.error_code, None, operation)?;
                 let listed = response.transaction_states.iter().map(|one| ListedTransaction {
                     id: one.transactional_id.to_string(),
                     producer: ProducerId(one.producer_id.0),
@@ -125,7 +125,7 @@ impl Admin {
     pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription, Error> {
         let request =
             &DescribeTransactionsRequest::default().with_transactional_ids(vec![text(id).into()]);
-        let doing = || format!("describe transactional id \"{id}\"");
+        let operation = || format!("describe transactional id \"{id}\"");
         self.cluster
             .on_coordinator(
                 CoordinatorType::Transaction,
@@ -133,9 +133,9 @@ impl Admin {
                 |coordinator, connection| async move {
                     let response = connection.call(request).await?;
                     let missing =
-                        || Error::refused(doing(), ErrorCode::TransactionalIdNotFound, None);
+                        || Error::refused(operation(), ErrorCode::TransactionalIdNotFound, None);
                     let state = response.transaction_states.first().ok_or_else(missing)?;
-                    Error::check(state.error_code, None, doing)?;
+                    Error::check(state.error_code, None, operation)?;
                     Ok(description(state, coordinator))
                 },
             )

@@ -14,8 +14,8 @@ impl Admin {
         let request = &UnregisterBrokerRequest::default().with_broker_id(broker_id(id));
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || format!("unregister broker {id}");
-            Error::check(response.error_code, response.error_message.as_deref(), doing)
+            let operation = || format!("unregister broker {id}");
+            Error::check(response.error_code, response.error_message.as_deref(), operation)
         })
         .await
     }

@@ -55,11 +55,11 @@ impl Admin {
         let names = (!users.is_empty()).then(|| names.collect());
         let request = DescribeUserScramCredentialsRequest::default().with_users(names);
         let response = self.cluster.any().await?.call(&request).await?;
-        let doing = || "list the users".to_owned();
-        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let operation = || "list the users".to_owned();
+        Error::check(response.error_code, response.error_message.as_deref(), operation)?;
         let results = response.results.into_iter().map(|one| {
-            let doing = || format!("look up user {:?}", one.user.as_str());
-            let known = Error::check(one.error_code, one.error_message.as_deref(), doing);
+            let operation = || format!("look up user {:?}", one.user.as_str());
+            let known = Error::check(one.error_code, one.error_message.as_deref(), operation);
             let infos = one.credential_infos.iter().filter_map(|info| {
                 let iterations = u32::try_from(info.iterations).unwrap_or(0);
                 Some((ScramHash::from_code(info.mechanism)?, iterations))
@@ -114,13 +114,13 @@ impl Admin {
         let request = &request;
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
-            let doing = || format!("change the password of user {user:?}");
+            let operation = || format!("change the password of user {user:?}");
             let result = response.results.first();
             let (code, message) = result
                 .map_or((ErrorCode::UnknownServerError.code(), None), |one| {
                     (one.error_code, one.error_message.as_deref())
                 });
-            Error::check(code, message, doing)
+            Error::check(code, message, operation)
         })
         .await
     }

@@ -15,15 +15,15 @@ pub(super) async fn fetch_metadata(
     wanted: &TopicSelection,
 ) -> Result<MetadataResponse, Error> {
     if *wanted != TopicSelection::Brokers {
-        let doing = "list topics";
+        let operation = "list topics";
         let reason = "controllers do not list topics; ask a broker";
-        return Err(Error::refused(doing, ErrorCode::UnsupportedEndpointType, Some(reason)));
+        return Err(Error::refused(operation, ErrorCode::UnsupportedEndpointType, Some(reason)));
     }
     let wanted = EndpointType::Controllers.code();
     let request = DescribeClusterRequest::default().with_endpoint_type(wanted);
     let response = connection.call(&request).await?;
-    let doing = || format!("get the controllers from {}", connection.address());
-    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    let operation = || format!("get the controllers from {}", connection.address());
+    Error::check(response.error_code, response.error_message.as_deref(), operation)?;
     let controllers = response.brokers.into_iter().map(|controller| {
         MetadataResponseBroker::default()
             .with_node_id(controller.broker_id)

@@ -81,8 +81,8 @@ impl Cluster {
             if known.is_some_and(|known| known.partitions.iter().any(|p| p.leader.is_some())) {
                 return Ok(view);
             }
-            let doing = format!("find a leader for topic \"{topic}\"");
-            Err(Error::refused(doing, ErrorCode::LeaderNotAvailable, None))
+            let operation = format!("find a leader for topic \"{topic}\"");
+            Err(Error::refused(operation, ErrorCode::LeaderNotAvailable, None))
         })
         .await
     }

@@ -323,7 +323,7 @@ async fn detached<T: Send + 'static>(
 impl Error {
     /// Explains why a partition has no leader: it does not exist, or it is leaderless now.
     fn no_leader(view: &ClusterView, partition: &TopicPartition) -> Self {
-        let doing = format!("find the leader of {partition}");
+        let operation = format!("find the leader of {partition}");
         match view.topics.get(&partition.topic) {
             Some(topic) if topic.partition(partition.partition).is_none() => {
                 let message = format!(
@@ -331,10 +331,10 @@ impl Error {
                     topic.name,
                     topic.partitions.len()
                 );
-                Self::refused(doing, ErrorCode::UnknownTopicOrPartition, Some(&message))
+                Self::refused(operation, ErrorCode::UnknownTopicOrPartition, Some(&message))
             }
-            Some(_) => Self::refused(doing, ErrorCode::LeaderNotAvailable, None),
-            None => Self::refused(doing, ErrorCode::UnknownTopicOrPartition, None),
+            Some(_) => Self::refused(operation, ErrorCode::LeaderNotAvailable, None),
+            None => Self::refused(operation, ErrorCode::UnknownTopicOrPartition, None),
         }
     }
 

@@ -31,7 +31,7 @@ impl CoordinatorType {
         }
     }
 
-    fn doing(self, id: &str) -> String {
+    fn operation(self, id: &str) -> String {
         match self {
             Self::Group => format!("find the coordinator of group \"{id}\""),
             Self::Transaction => format!("find the coordinator of transactional id \"{id}\""),
@@ -67,7 +67,11 @@ impl Cluster {
         let (code, message, node) = if version >= BATCHED {
             let response = connection.call(&request.with_coordinator_keys(vec![text(id)])).await?;
             let missing = || {
-                Error::refused(coordinator_type.doing(id), ErrorCode::CoordinatorNotAvailable, None)
+                Error::refused(
+                    coordinator_type.operation(id),
+                    ErrorCode::CoordinatorNotAvailable,
+                    None,
+                )
             };
             let found = response.coordinators.into_iter().find(|one| one.key.as_str() == id);
             let found = found.ok_or_else(missing)?;
@@ -76,7 +80,7 @@ impl Cluster {
             let response = connection.call(&request.with_key(text(id))).await?;
             (response.error_code, response.error_message, NodeId(response.node_id.0))
         };
-        Error::check(code, message.as_deref(), || coordinator_type.doing(id))?;
+        Error::check(code, message.as_deref(), || coordinator_type.operation(id))?;
         // The client can only connect to brokers that are in its view.
         if !self.view().brokers.contains_key(&node) {
             self.refresh(TopicSelection::Brokers).await?;

@@ -168,7 +168,7 @@ impl Connection {
         match tokio::time::timeout(limit, connecting).await {
             Ok(result) => result,
             Err(_) => {
-                Err(Error::TimedOut { doing: format!("connecting to {address}"), after: limit })
+                Err(Error::TimedOut { operation: format!("connecting to {address}"), after: limit })
             }
         }
     }
@@ -320,8 +320,8 @@ impl Connection {
             // No response has arrived for a whole request timeout. Report it here, since no other
             // caller may be waiting.
             Err(_) => {
-                let doing = format!("waiting for a response from {}", self.shared.address);
-                let error = Error::TimedOut { doing, after };
+                let operation = format!("waiting for a response from {}", self.shared.address);
+                let error = Error::TimedOut { operation, after };
                 self.shared.end(&error);
                 Err(error)
             }
@@ -353,8 +353,8 @@ impl Shared {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(self.why_ended()),
             Err(_) => {
-                let doing = format!("waiting for {} to answer {api:?}", self.address);
-                let error = Error::TimedOut { doing, after };
+                let operation = format!("waiting for {} to answer {api:?}", self.address);
+                let error = Error::TimedOut { operation, after };
                 self.end(&error);
                 Err(error)
             }

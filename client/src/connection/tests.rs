@@ -165,7 +165,7 @@ async fn a_request_that_times_out_fails_those_behind_it() {
     let a = heartbeat(&connection).await;
     let b = heartbeat(&connection).await;
     let error = a.await.expect_err("there is no response");
-    assert!(matches!(&error, Error::TimedOut { doing, .. } if doing.contains("Heartbeat")));
+    assert!(matches!(&error, Error::TimedOut { operation, .. } if operation.contains("Heartbeat")));
     assert_eq!(b.await, Err(error));
 }
 

@@ -55,8 +55,8 @@ impl Consumer {
                 let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
                 let mut deleted_topic = None;
                 for partition in partitions {
-                    let doing = || format!("commit the offsets of group \"{group}\"");
-                    match Error::check(partition.error_code, None, doing) {
+                    let operation = || format!("commit the offsets of group \"{group}\"");
+                    match Error::check(partition.error_code, None, operation) {
                         // Retrying does not help for a deleted topic. The offsets of the other
                         // topics are committed.
                         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
@@ -106,8 +106,8 @@ impl Consumer {
 
     async fn auto_commit(&mut self) {
         let timed_out = |_| {
-            let doing = "committing offsets".to_owned();
-            Err(Error::TimedOut { doing, after: AUTO_COMMIT_TIMEOUT })
+            let operation = "committing offsets".to_owned();
+            Err(Error::TimedOut { operation, after: AUTO_COMMIT_TIMEOUT })
         };
         let committed = tokio::time::timeout(AUTO_COMMIT_TIMEOUT, self.commit()).await;
         if let Err(error) = committed.unwrap_or_else(timed_out) {

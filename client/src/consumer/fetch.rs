@@ -199,8 +199,8 @@ impl Fetcher {
         self.busy.remove(&leader);
         let retry_at = now + self.cluster.options().backoff.initial;
         let response = result.and_then(|response| {
-            let doing = || format!("fetch from broker {leader}");
-            Error::check(response.error_code, None, doing).map(|()| response)
+            let operation = || format!("fetch from broker {leader}");
+            Error::check(response.error_code, None, operation).map(|()| response)
         });
         let response = match response {
             Ok(response) => response,
@@ -255,8 +255,8 @@ impl Fetcher {
                 .get_mut(partition)
                 .is_some_and(|state| state.ignores_out_of_range(leader, Instant::now()))
             {
-                let doing = format!("fetch from {partition}");
-                return Err(Error::refused(doing, ErrorCode::UnknownLeaderEpoch, None));
+                let operation = format!("fetch from {partition}");
+                return Err(Error::refused(operation, ErrorCode::UnknownLeaderEpoch, None));
             }
             let Some(reset) = self.options.reset else { return Err(error) };
             tracing::info!(%partition, %offset, "the offset is out of range and is reset");

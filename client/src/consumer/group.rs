@@ -165,8 +165,8 @@ impl Task {
         let since_poll = self.polled.lock().elapsed();
         if since_poll > self.options.poll_interval_max {
             self.leave("the consumer was not polled in time").await;
-            let doing = "waiting for the application to poll the consumer".into();
-            self.notify(Event::Lost(Error::TimedOut { doing, after: since_poll }));
+            let operation = "waiting for the application to poll the consumer".into();
+            self.notify(Event::Lost(Error::TimedOut { operation, after: since_poll }));
             return;
         }
         let Err(error) = self.heartbeat().await else { return };
@@ -199,7 +199,7 @@ impl Task {
             .with_member_id(self.identity.member.clone())
             .with_group_instance_id(self.instance());
         let response = self.connection().await?.call(&request).await?;
-        Error::check(response.error_code, None, || self.doing("stay in"))
+        Error::check(response.error_code, None, || self.operation("stay in"))
     }
 
     /// Joins the group. Retries until it succeeds or fails permanently.
@@ -248,7 +248,7 @@ impl Task {
         if !response.member_id.is_empty() {
             self.identity.member = response.member_id.clone();
         }
-        Error::check(response.error_code, None, || self.doing("join"))?;
+        Error::check(response.error_code, None, || self.operation("join"))?;
         self.identity.generation = response.generation_id;
         let leads = response.leader == response.member_id;
         let assignments = if leads && !response.skip_assignment {
@@ -290,12 +290,12 @@ impl Task {
     ) -> Result<Vec<SyncGroupRequestAssignment>, Error> {
         let chosen = response.protocol_name.as_deref().unwrap_or_default();
         let assignor = Assignor::from_name(chosen).ok_or_else(|| {
-            Error::refused(self.doing("lead"), ErrorCode::InconsistentGroupProtocol, None)
+            Error::refused(self.operation("lead"), ErrorCode::InconsistentGroupProtocol, None)
         })?;
         let mut members = Vec::with_capacity(response.members.len());
         for member in &response.members {
             let subscription = Subscription::decode(&member.metadata)
-                .map_err(|error| Error::Invalid(format!("{}: {error}", self.doing("lead"))))?;
+                .map_err(|error| Error::Invalid(format!("{}: {error}", self.operation("lead"))))?;
             members.push(Member {
                 id: member.member_id.to_string(),
                 instance: member.group_instance_id.as_ref().map(ToString::to_string),
@@ -339,10 +339,10 @@ impl Task {
         let wait = self.options.poll_interval_max + JOIN_SLACK;
         let version = connection.versions().pick(ApiKey::SyncGroup, connection.address())?;
         let response = connection.send(&request, version, wait).await?.await?;
-        Error::check(response.error_code, None, || self.doing("join"))?;
+        Error::check(response.error_code, None, || self.operation("join"))?;
         let bytes: &Bytes = &response.assignment;
         let assignment = Assignment::decode(bytes)
-            .map_err(|error| Error::Invalid(format!("{}: {error}", self.doing("join"))))?;
+            .map_err(|error| Error::Invalid(format!("{}: {error}", self.operation("join"))))?;
         Ok(assignment.partitions)
     }
 
@@ -398,7 +398,7 @@ impl Task {
         self.options.instance.clone().map(StrBytes::from_string)
     }
 
-    fn doing(&self, verb: &str) -> String {
+    fn operation(&self, verb: &str) -> String {
         format!("{verb} group \"{}\"", self.group)
     }
 }

@@ -80,7 +80,7 @@ impl Consumer {
 }
 
 fn no_start_position(partition: &TopicPartition) -> Error {
-    let doing = format!("find the start position for {partition}");
+    let operation = format!("find the start position for {partition}");
     let message = "no offset is committed, and auto.offset.reset is none";
-    Error::refused(doing, ErrorCode::OffsetOutOfRange, Some(message))
+    Error::refused(operation, ErrorCode::OffsetOutOfRange, Some(message))
 }

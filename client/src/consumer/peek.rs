@@ -93,9 +93,9 @@ impl Peek {
         };
         let records = data.records.unwrap_or_default();
         if records.is_empty() && at.get() < data.high_watermark {
-            let doing = format!("read offset {at} of {partition}");
+            let operation = format!("read offset {at} of {partition}");
             let reason = "a quota or the object store delays it";
-            return Err(Error::refused(doing, ErrorCode::OffsetNotAvailable, Some(reason)));
+            return Err(Error::refused(operation, ErrorCode::OffsetNotAvailable, Some(reason)));
         }
         Ok(BatchHeader::read(&records).ok())
     }
@@ -179,10 +179,10 @@ async fn fetch(
     let version =
         connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
     let response = connection.send(&request, version, wait).await?.await?;
-    let doing = || format!("read records of {topic_partition}");
-    Error::check(response.error_code, None, doing)?;
+    let operation = || format!("read records of {topic_partition}");
+    Error::check(response.error_code, None, operation)?;
     let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
     let data = partitions.next().unwrap_or_default();
-    Error::check(data.error_code, None, doing)?;
+    Error::check(data.error_code, None, operation)?;
     Ok((data, Duration::from_millis(response.throttle_time_ms.try_into().unwrap_or(0))))
 }

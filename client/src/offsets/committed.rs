@@ -144,11 +144,11 @@ fn single(group: &str, topics: Option<BTreeMap<&TopicName, Vec<i32>>>) -> Offset
 /// Reads a response in either the single-group or the batched format. Partitions without a
 /// committed offset have offset −1.
 fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets, Error> {
-    let doing = || format!("read the offsets of group \"{group}\"");
-    Error::check(response.error_code, None, doing)?;
+    let operation = || format!("read the offsets of group \"{group}\"");
+    Error::check(response.error_code, None, operation)?;
     let mut committed = GroupOffsets::new();
     let mut add = |topic: &str, index, code, offset, epoch, metadata: Option<&StrBytes>| {
-        Error::check(code, None, doing)?;
+        Error::check(code, None, operation)?;
         let Ok(topic) = TopicName::new(topic) else { return Ok(()) };
         let partition = TopicPartition { topic, partition: PartitionIndex(index) };
         let metadata = metadata.map(ToString::to_string).unwrap_or_default();
@@ -166,7 +166,7 @@ fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets
         }
     }
     for group in &response.groups {
-        Error::check(group.error_code, None, doing)?;
+        Error::check(group.error_code, None, operation)?;
         for topic in &group.topics {
             for p in &topic.partitions {
                 let epoch = p.committed_leader_epoch;

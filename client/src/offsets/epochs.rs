@@ -75,8 +75,8 @@ async fn fetch_epoch_ends(
         topic.partitions.iter().filter_map(move |response| {
             let partition = PartitionIndex(response.partition);
             let topic_partition = TopicPartition { topic: name.clone()?, partition };
-            let doing = || format!("find the end offset of an epoch of {topic_partition}");
-            let checked = Error::check(response.error_code, None, doing);
+            let operation = || format!("find the end offset of an epoch of {topic_partition}");
+            let checked = Error::check(response.error_code, None, operation);
             let end = EpochEnd::from_wire(response.leader_epoch, response.end_offset);
             Some((topic_partition.clone(), checked.map(|()| end)))
         })

@@ -214,8 +214,8 @@ impl Producer {
             cluster.require(std::slice::from_ref(name)).await?
         };
         let missing = || {
-            let doing = format!("find topic \"{name}\"");
-            Error::refused(doing, ErrorCode::UnknownTopicOrPartition, None)
+            let operation = format!("find topic \"{name}\"");
+            Error::refused(operation, ErrorCode::UnknownTopicOrPartition, None)
         };
         view.topics.get(name).cloned().ok_or_else(missing)
     }
@@ -374,9 +374,9 @@ impl State {
     ) -> Result<PartitionIndex, Error> {
         let count = topic.partitions.len();
         let missing = |index: i32| {
-            let doing = format!("write to partition {index} of topic \"{}\"", topic.name);
+            let operation = format!("write to partition {index} of topic \"{}\"", topic.name);
             let message = format!("the topic has {count} partitions, numbered from 0");
-            Error::refused(doing, ErrorCode::UnknownTopicOrPartition, Some(&message))
+            Error::refused(operation, ErrorCode::UnknownTopicOrPartition, Some(&message))
         };
         if let Some(index) = record.partition {
             return topic.partition(index).map(|p| p.index).ok_or_else(|| missing(index.get()));

@@ -264,7 +264,7 @@ impl Queue {
             let batch = self.waiting.pop_front().expect("the queue is not empty");
             self.forget(&batch, batch.sent == 0);
             let error = self.last_error.clone().unwrap_or_else(|| Error::TimedOut {
-                doing: format!("waiting to send records to {}", self.partition),
+                operation: format!("waiting to send records to {}", self.partition),
                 after: limits.delivery_timeout,
             });
             expired.push((batch, error));

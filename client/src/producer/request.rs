@@ -85,9 +85,13 @@ impl Outcomes {
     /// Returns the outcome of a batch. A partition that is missing from the response has failed.
     pub(super) fn of(&mut self, partition: &TopicPartition) -> Outcome {
         self.by_partition.remove(partition).unwrap_or_else(|| {
-            let doing = format!("write to {partition}");
+            let operation = format!("write to {partition}");
             let code = protocol::ErrorCode::UnknownServerError;
-            Err(Error::refused(doing, code, Some("the response does not contain the partition")))
+            Err(Error::refused(
+                operation,
+                code,
+                Some("the response does not contain the partition"),
+            ))
         })
     }
 }

@@ -64,7 +64,7 @@ pub(crate) async fn log_in(
     connection: &Connection,
     login: &Login,
 ) -> Result<Option<Duration>, Error> {
-    let doing = || format!("log in as {} at {}", login.describe_user(), connection.address());
+    let operation = || format!("log in as {} at {}", login.describe_user(), connection.address());
     let mechanism = login.mechanism().name();
     let handshake =
         SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism));
@@ -74,35 +74,35 @@ pub(crate) async fn log_in(
         format!("the listener does not support {mechanism}, only {}", names.join(", "))
     };
     let is_other = response.error_code == ErrorCode::UnsupportedSaslMechanism.code();
-    Error::check(response.error_code, is_other.then(others).as_deref(), doing)?;
+    Error::check(response.error_code, is_other.then(others).as_deref(), operation)?;
     let refused = |reason: String| {
-        Error::refused(doing(), ErrorCode::SaslAuthenticationFailed, Some(&reason))
+        Error::refused(operation(), ErrorCode::SaslAuthenticationFailed, Some(&reason))
     };
     match login {
         Login::Plain(user) => {
             let token = format!("\0{}\0{}", user.name, user.password);
-            Ok(send_token(connection, token, doing).await?.lifetime)
+            Ok(send_token(connection, token, operation).await?.lifetime)
         }
         Login::Bearer(tokens) => {
             let token = tokens.get().await.map_err(|error| refused(error.to_string()))?;
             let reply =
-                send_token(connection, format!("n,,\x01auth=Bearer {token}\x01\x01"), doing)
+                send_token(connection, format!("n,,\x01auth=Bearer {token}\x01\x01"), operation)
                     .await?;
             if reply.token.is_empty() {
                 return Ok(reply.lifetime);
             }
             // The response contains an error, and the client must send a final message (RFC 7628,
             // section 3.2.3).
-            Ok(send_token(connection, "\x01".into(), doing).await?.lifetime)
+            Ok(send_token(connection, "\x01".into(), operation).await?.lifetime)
         }
         Login::Scram(hash, user) => {
             let refused = |reason: BadScram| refused(reason.to_string());
             // The nonce must be unpredictable, even in a simulation.
             let nonce = Random::system().text();
             let mut client = scram::Client::new(*hash, user, nonce);
-            let challenge = send_token(connection, client.first(), doing).await?;
+            let challenge = send_token(connection, client.first(), operation).await?;
             let proof = client.prove(&challenge.token).map_err(refused)?;
-            let last = send_token(connection, proof, doing).await?;
+            let last = send_token(connection, proof, operation).await?;
             client.check(&last.token).map_err(refused)?;
             Ok(last.lifetime)
         }
@@ -120,11 +120,11 @@ struct AuthResponse {
 async fn send_token(
     connection: &Connection,
     token: String,
-    doing: impl FnOnce() -> String,
+    operation: impl FnOnce() -> String,
 ) -> Result<AuthResponse, Error> {
     let request = SaslAuthenticateRequest::default().with_auth_bytes(token.into_bytes().into());
     let response = connection.call(&request).await?;
-    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    Error::check(response.error_code, response.error_message.as_deref(), operation)?;
     let lifetime = u64::try_from(response.session_lifetime_ms).ok().filter(|millis| *millis > 0);
     Ok(AuthResponse { token: response.auth_bytes, lifetime: lifetime.map(Duration::from_millis) })
 }

@@ -89,8 +89,8 @@ impl Membership {
         };
         let send = |_, connection: crate::connection::Connection| async move {
             let response = connection.call(request).await?;
-            let doing = || format!("take part in share group \"{}\"", request.group_id);
-            Error::check(response.error_code, response.error_message.as_deref(), doing)
+            let operation = || format!("take part in share group \"{}\"", request.group_id);
+            Error::check(response.error_code, response.error_message.as_deref(), operation)
                 .map(|()| response)
         };
         Box::pin(self.cluster.on_coordinator(CoordinatorType::Group, &self.group, send)).await

@@ -173,11 +173,11 @@ impl Session {
             if let Some(Outcome { partition, result: outcome, .. }) =
                 exchange.outcomes.get_mut(&key)
             {
-                let doing = || format!("acknowledge records of {partition}");
+                let operation = || format!("acknowledge records of {partition}");
                 *outcome = Error::check(
                     result.acknowledge_error_code,
                     result.acknowledge_error_message.as_deref(),
-                    doing,
+                    operation,
                 );
             }
             let Some(partition) = self.partitions.get(&key).cloned() else { continue };
@@ -256,16 +256,16 @@ async fn call(
     request: ShareFetchRequest,
     fetches: bool,
 ) -> Result<Vec<(TopicId, Fetched)>, Error> {
-    let doing = || format!("continue the share session with broker {leader}");
+    let operation = || format!("continue the share session with broker {leader}");
     if !fetches && request.share_session_epoch == OPEN {
-        return Err(Error::refused(doing(), ErrorCode::ShareSessionNotFound, None));
+        return Err(Error::refused(operation(), ErrorCode::ShareSessionNotFound, None));
     }
     let connection = cluster.node(leader, ConnectionType::Fetch).await?;
     if fetches {
         let version = connection.versions().pick(ApiKey::ShareFetch, connection.address())?;
         let wait = std::time::Duration::from_millis(request.max_wait_ms.unsigned_abs().into());
         let response = connection.send(&request, version, wait).await?.await?;
-        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        Error::check(response.error_code, response.error_message.as_deref(), operation)?;
         let topics = response.responses.into_iter();
         return Ok(topics
             .flat_map(|topic| {
@@ -285,7 +285,7 @@ async fn call(
             topics,
         })
         .await?;
-    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    Error::check(response.error_code, response.error_message.as_deref(), operation)?;
     let converted = |partition: PartitionData| {
         let result = Fetched::default().with_partition_index(partition.partition_index);
         result

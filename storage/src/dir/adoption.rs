@@ -62,7 +62,7 @@ impl KafkaDir {
     /// # Errors
     /// [`OpenError`].
     pub fn read(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Option<Self>, OpenError> {
-        let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
+        let failed = |operation| move |error| OpenError::Io { path: path.into(), operation, error };
         let refused = |reason| OpenError::Identity { path: path.into(), reason };
         let entries = if_exists(disk.list(path)).map_err(failed("list the directory"))?;
         let entries = entries.unwrap_or_default();

@@ -16,7 +16,7 @@ pub const DEV_CLUSTERS_DIR: &str = "dev.clusters";
 /// # Errors
 /// [`OpenError::ApacheKafka`], [`OpenError::NotEmpty`], [`OpenError::Restoring`], or an I/O error.
 pub fn refuse_foreign(disk: &AnyDisk, path: &Path) -> Result<(), OpenError> {
-    let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
+    let failed = |operation| move |error| OpenError::Io { path: path.into(), operation, error };
     let evidence = apache_kafka::evidence(disk, path).map_err(failed("check its owner"))?;
     if let Some(evidence) = evidence {
         return Err(OpenError::ApacheKafka { path: path.into(), evidence });

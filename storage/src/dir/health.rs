@@ -17,7 +17,7 @@ pub struct Health(Arc<OnceLock<Failure>>);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The operation that failed, including what it was applied to.
-    pub doing: String,
+    pub operation: String,
     /// The kind of I/O error.
     pub kind: io::ErrorKind,
     /// The error message.
@@ -27,8 +27,9 @@ pub struct Failure {
 impl Health {
     /// Marks the dir as failed. Returns `true` only for the first failure, so that the caller
     /// reports it once.
-    pub fn fail(&self, doing: impl Into<String>, error: &io::Error) -> bool {
-        let failure = Failure { doing: doing.into(), kind: error.kind(), error: error.to_string() };
+    pub fn fail(&self, operation: impl Into<String>, error: &io::Error) -> bool {
+        let failure =
+            Failure { operation: operation.into(), kind: error.kind(), error: error.to_string() };
         self.0.set(failure).is_ok()
     }
 
@@ -48,7 +49,7 @@ impl Health {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "could not {}: {}", self.doing, self.error)
+        write!(f, "could not {}: {}", self.operation, self.error)
     }
 }
 

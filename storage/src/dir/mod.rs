@@ -107,12 +107,12 @@ pub struct Owner {
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// An I/O error, or a lack of permissions.
-    #[error("log dir {path}: cannot {doing}: {error}", path = path.display())]
+    #[error("log dir {path}: cannot {operation}: {error}", path = path.display())]
     Io {
         /// The log dir.
         path: PathBuf,
         /// The operation that failed.
-        doing: &'static str,
+        operation: &'static str,
         /// The underlying error.
         #[source]
         error: io::Error,
@@ -181,7 +181,7 @@ impl LogDir {
     /// [`OpenError`]. An error leaves behind at most the lock file or an empty directory, and
     /// nothing at all in a dir of another program.
     pub fn open(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Self, OpenError> {
-        let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
+        let failed = |operation| move |error| OpenError::Io { path: path.into(), operation, error };
         refuse_foreign(disk, path)?;
         let lock = lock(disk, path)?;
         let identity = identify(disk, path, owner)?;
@@ -331,7 +331,7 @@ impl LogDir {
 /// # Errors
 /// [`OpenError::Locked`] if another process holds the lock.
 pub fn lock(disk: &AnyDisk, path: &Path) -> Result<AnyFile, OpenError> {
-    let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
+    let failed = |operation| move |error| OpenError::Io { path: path.into(), operation, error };
     make_dir(disk, path).map_err(failed("create the directory"))?;
     let lock = disk.open(&path.join(LOCK_FILE_NAME), OpenMode::Create);
     let lock = lock.map_err(failed("open its lock file"))?;
@@ -370,7 +370,7 @@ impl RetireReason {
 /// Returns the dir's identity. Writes it if the dir is empty, or has no directory ID or cluster ID
 /// yet.
 fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {
-    let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
+    let failed = |operation| move |error| OpenError::Io { path: path.into(), operation, error };
     let refused = |reason| OpenError::Identity { path: path.into(), reason };
     let found = Identity::read(disk, path).map_err(failed("read meta.properties"))?;
     let found = found.transpose().map_err(refused)?;
@@ -396,8 +396,8 @@ fn identify(disk: &AnyDisk, path: &Path, owner: &Owner) -> Result<Identity, Open
 
 fn write_identity(disk: &AnyDisk, path: &Path, identity: &Identity) -> Result<(), OpenError> {
     let written = replace(disk, path, identity::FILE_NAME, identity.to_text().as_bytes());
-    let doing = "write meta.properties";
-    written.map_err(|error| OpenError::Io { path: path.into(), doing, error })
+    let operation = "write meta.properties";
+    written.map_err(|error| OpenError::Io { path: path.into(), operation, error })
 }
 
 /// Refuses a dir whose checkpoints a later release wrote. Damaged checkpoints count as missing.

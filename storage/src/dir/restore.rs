@@ -68,8 +68,8 @@ impl LockedDir {
             Err(error) => return Err(error),
         }
         let lock = lock(disk, path)?;
-        let doing = "list the directory";
-        let failed = |error| OpenError::Io { path: path.into(), doing, error };
+        let operation = "list the directory";
+        let failed = |error| OpenError::Io { path: path.into(), operation, error };
         let content = DirContent::of(disk, path).map_err(failed)?;
         Ok(Self { path: path.into(), cluster_id: cluster_of(disk, path), content, lock })
     }

@@ -81,12 +81,12 @@ pub enum SiblingsError {
         last_path: String,
     },
     /// An I/O error.
-    #[error("log dir {}: cannot {doing} {}: {error}", path.display(), SIBLINGS_FILE_NAME)]
+    #[error("log dir {}: cannot {operation} {}: {error}", path.display(), SIBLINGS_FILE_NAME)]
     Io {
         /// The log dir.
         path: PathBuf,
         /// The operation that failed.
-        doing: &'static str,
+        operation: &'static str,
         /// The underlying error.
         #[source]
         error: io::Error,
@@ -255,7 +255,7 @@ fn read(dir: &LogDir) -> Result<String, SiblingsError> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn failed(dir: &LogDir, doing: &'static str) -> impl FnOnce(io::Error) -> SiblingsError {
+fn failed(dir: &LogDir, operation: &'static str) -> impl FnOnce(io::Error) -> SiblingsError {
     let path = dir.path().to_owned();
-    move |error| SiblingsError::Io { path, doing, error }
+    move |error| SiblingsError::Io { path, operation, error }
 }

@@ -146,8 +146,11 @@ impl<T: Clone> Journal<T> {
         let mut replay = None;
         if let Some(old_salt) = salt::recover(dir)? {
             let path = dir.path().join(DIR_NAME);
-            let unreadable =
-                |error| OpenError::Io { path: dir.path().into(), doing: "read its journal", error };
+            let unreadable = |error| OpenError::Io {
+                path: dir.path().into(),
+                operation: "read its journal",
+                error,
+            };
             let old_journal = Replay::read(dir.disk(), path, old_salt, limits.file_bytes);
             replay = Some(Arc::new(old_journal.map_err(unreadable)?));
         }

@@ -41,7 +41,8 @@ pub(super) fn detach(dir: &LogDir) -> io::Result<()> {
 pub(super) fn recover(dir: &LogDir) -> Result<Option<u64>, OpenError> {
     let path = dir.path();
     let stored = dir.identity().journal_salt;
-    let unreadable = |error| OpenError::Io { path: path.into(), doing: "read its journal", error };
+    let unreadable =
+        |error| OpenError::Io { path: path.into(), operation: "read its journal", error };
     let marked = marked_salts(dir).map_err(unreadable)?;
     let agrees_with_marker = stored.is_some_and(|stored| marked.contains(&stored));
     if let Some(&salt) = marked.first()

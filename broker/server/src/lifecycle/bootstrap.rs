@@ -85,8 +85,8 @@ impl BootstrapMetadata {
 
     /// Reads the bootstrap metadata from a metadata dir.
     pub(super) fn read(disk: &AnyDisk, dir: &Path) -> Result<Self, OpenError> {
-        let doing = "read sapwood-first-users";
-        let failed = |error| OpenError::Io { path: dir.into(), doing, error };
+        let operation = "read sapwood-first-users";
+        let failed = |error| OpenError::Io { path: dir.into(), operation, error };
         let bytes = match read_file(disk, &dir.join(FILE_NAME)) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),

@@ -54,8 +54,8 @@ impl MetadataDir {
         } else {
             Some(LogDir::open(disk, &path, &owner())?)
         };
-        let doing = "read the adopted metadata";
-        let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };
+        let operation = "read the adopted metadata";
+        let unreadable = |error| OpenError::Io { path: path.clone(), operation, error };
         let adopted = Adopted::read(disk, &path).map_err(unreadable)?.map(Arc::new);
         let has_log = raft::has_log(disk, &path) || adopted.is_some();
         let initial = if has_log { None } else { initial_controllers(disk, &path)? };
@@ -127,8 +127,8 @@ fn initial_controllers(
     disk: &AnyDisk,
     dir: &Path,
 ) -> Result<Option<InitialControllers>, OpenError> {
-    let doing = "read sapwood-initial-controllers";
-    let failed = |error| OpenError::Io { path: dir.into(), doing, error };
+    let operation = "read sapwood-initial-controllers";
+    let failed = |error| OpenError::Io { path: dir.into(), operation, error };
     let text = match read_file(disk, &dir.join(INITIAL_CONTROLLERS)) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

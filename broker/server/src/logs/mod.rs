@@ -284,13 +284,13 @@ impl Partitions {
     }
 
     /// Takes a failed log dir offline. Nothing is written to it until the broker is restarted.
-    pub(crate) fn fail_log_dir(&self, log_dir: LogDirId, doing: &str, error: &io::Error) {
+    pub(crate) fn fail_log_dir(&self, log_dir: LogDirId, operation: &str, error: &io::Error) {
         let dir = &self.dirs[log_dir].store;
-        if !dir.health().fail(doing, error) {
+        if !dir.health().fail(operation, error) {
             return;
         }
         tracing::error!(
-            log_dir = %dir.path().display(), doing, %error,
+            log_dir = %dir.path().display(), operation, %error,
             "the log dir has failed and is offline until the broker is restarted; a failed sync is not retried, since a \
              second one may report success for lost data. Check the disk, then restart"
         );

@@ -70,7 +70,7 @@ impl Api {
 
     async fn send(&self, verb: Method, object: Object<'_>, body: Bytes) -> Result<Value, Failure> {
         let path = self.path(object);
-        let doing = format!("{verb} {path}");
+        let operation = format!("{verb} {path}");
         let request = self
             .client
             .request(verb, format!("https://{}{path}", self.address))
@@ -79,14 +79,14 @@ impl Api {
             .header("content-type", "application/merge-patch+json")
             .body(body);
         let response = exchange(request).await;
-        let (status, body) = response.map_err(|error| Failure::other(&doing, &error))?;
+        let (status, body) = response.map_err(|error| Failure::other(&operation, &error))?;
         let body = serde_json::from_slice::<Value>(&body);
         if status.is_success() {
-            return body.map_err(|error| Failure::other(&doing, &error));
+            return body.map_err(|error| Failure::other(&operation, &error));
         }
         let failure = if status == 404 { Failure::missing } else { Failure::failed };
         let body = body.unwrap_or_default();
-        Err(failure(format!("cannot {doing}"))
+        Err(failure(format!("cannot {operation}"))
             .because(body["message"].as_str().unwrap_or(status.as_str())))
     }
 

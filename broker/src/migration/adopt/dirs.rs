@@ -170,7 +170,7 @@ fn lock(path: &Path, may_create: bool) -> Result<Option<AnyFile>, OpenError> {
     if may_create {
         return dir::lock(&AnyDisk::OS, path).map(Some);
     }
-    let failed = |error| OpenError::Io { path: path.into(), doing: "test its lock", error };
+    let failed = |error| OpenError::Io { path: path.into(), operation: "test its lock", error };
     let file = match AnyDisk::OS.open(&path.join(LOCK_FILE_NAME), OpenMode::Write) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file.map_err(failed)?,

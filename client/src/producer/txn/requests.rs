@@ -70,7 +70,7 @@ impl Coordinator<'_> {
             let response = call(&connection, request, ADD_PARTITIONS_CLIENT_MAX).await?;
             let topics = response.results_by_topic_v3_and_below.iter();
             for partition in topics.flat_map(|topic| &topic.results_by_partition) {
-                Error::check(partition.partition_error_code, None, || self.doing("write in"))?;
+                Error::check(partition.partition_error_code, None, || self.operation("write in"))?;
             }
             Ok(())
         })
@@ -94,7 +94,7 @@ impl Coordinator<'_> {
                 .with_group_id(group_id.clone().into());
             self.on_coordinator(|connection| async move {
                 let response = connection.call(request).await?;
-                Error::check(response.error_code, None, || self.doing("commit offsets in"))
+                Error::check(response.error_code, None, || self.operation("commit offsets in"))
             })
             .await?;
         }
@@ -111,7 +111,7 @@ impl Coordinator<'_> {
         let commit = |_, connection: Connection| async move {
             let response = call(&connection, request, limit).await?;
             for partition in response.topics.iter().flat_map(|topic| &topic.partitions) {
-                Error::check(partition.error_code, None, || self.doing("commit offsets in"))?;
+                Error::check(partition.error_code, None, || self.operation("commit offsets in"))?;
             }
             Ok(())
         };
@@ -129,7 +129,7 @@ impl Coordinator<'_> {
         self.on_coordinator(|connection| async move {
             let response = call(&connection, request, limit).await?;
             let verb = if commits { "commit" } else { "abort" };
-            Error::check(response.error_code, None, || self.doing(verb))?;
+            Error::check(response.error_code, None, || self.operation(verb))?;
             let identity = match session.version {
                 TransactionVersion::One => session.identity,
                 TransactionVersion::Two => Identity {
@@ -154,7 +154,7 @@ impl Coordinator<'_> {
         TransactionalId(text(self.id))
     }
 
-    fn doing(&self, verb: &str) -> String {
+    fn operation(&self, verb: &str) -> String {
         format!("{verb} the transaction of \"{}\"", self.id)
     }
 }

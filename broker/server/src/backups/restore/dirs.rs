@@ -94,8 +94,8 @@ impl ErasableDirs {
     /// Returns whether this restore has finished earlier. Fails if a different one has.
     fn is_restored(&self, announcement: &BackupName) -> Result<bool, RestoreError> {
         let path = &self.metadata_dir;
-        let doing = "read the adopted metadata";
-        let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };
+        let operation = "read the adopted metadata";
+        let unreadable = |error| OpenError::Io { path: path.clone(), operation, error };
         match Adopted::read(&self.disk, path).map_err(unreadable)? {
             // The node was restored, and has not joined its cluster yet.
             Some(adopted) if announcement.is_own(adopted.image.remote()) => Ok(true),

@@ -83,8 +83,8 @@ impl Copier {
             connection.versions().pick_up_to(ApiKey::Fetch, limit, connection.address())?;
         let request = self.request(partitions, wait);
         let response = connection.send(&request, version, wait).await?.await?;
-        let doing = || format!("fetch from broker {} of the source", self.leader);
-        client::Error::check(response.error_code, None, doing).map(|()| response)
+        let operation = || format!("fetch from broker {} of the source", self.leader);
+        client::Error::check(response.error_code, None, operation).map(|()| response)
     }
 
     /// Returns the limit on the size of the next response. The source exceeds it if the first batch
@@ -153,8 +153,8 @@ impl Copier {
                 let key = (id, PartitionIndex(data.partition_index));
                 let Some(positioned) = pending.remove(&key) else { continue };
                 bytes += data.records.as_ref().map_or(0, |records| records.len());
-                let doing = || format!("fetch {} from the source", positioned.0.hosted.id);
-                match client::Error::check(data.error_code, None, doing) {
+                let operation = || format!("fetch {} from the source", positioned.0.hosted.id);
+                match client::Error::check(data.error_code, None, operation) {
                     Ok(()) => self.append(&positioned, data, sent_at).await,
                     Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                         out_of_range.push(positioned)

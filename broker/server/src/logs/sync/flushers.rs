@@ -288,9 +288,9 @@ impl Flusher {
         }
     }
 
-    fn fail(&self, doing: &str, error: &io::Error) {
+    fn fail(&self, operation: &str, error: &io::Error) {
         self.partitions.node.metrics.totals.flush_failures.increment();
-        self.partitions.fail_log_dir(self.log_dir, doing, error);
+        self.partitions.fail_log_dir(self.log_dir, operation, error);
     }
 
     async fn timed<T>(&self, sync: impl FnOnce() -> T) -> T {

@@ -150,8 +150,8 @@ impl<'a> Executor<'a> {
             if i32::try_from(count).is_ok_and(|count| count >= to) {
                 return Ok(());
             }
-            let doing = format!("find the new partitions of topic \"{topic}\"");
-            Err(Error::refused(doing, ErrorCode::LeaderNotAvailable, None))
+            let operation = format!("find the new partitions of topic \"{topic}\"");
+            Err(Error::refused(operation, ErrorCode::LeaderNotAvailable, None))
         };
         cluster.retrying(check).await
     }
@@ -198,9 +198,9 @@ impl<'a> Executor<'a> {
                 applies && is_under_min_isr && to.adding.len() > to.removing.len()
             });
             let Some((id, _)) = waiting.next() else { return Ok(()) };
-            let doing = format!("set min.insync.replicas={required} on {resource} yet");
+            let operation = format!("set min.insync.replicas={required} on {resource} yet");
             let reason = format!("the new replicas of {id} are still catching up");
-            Err(Error::refused(doing, ErrorCode::NotEnoughReplicas, Some(&reason)))
+            Err(Error::refused(operation, ErrorCode::NotEnoughReplicas, Some(&reason)))
         };
         let advice = "run the command again later, or with a longer --timeout";
         cluster.retrying(check).await.map_err(|error| Failure::from(error).advise(advice))

@@ -35,13 +35,13 @@ pub(super) fn read(path: &Path) -> Result<State, Failure> {
 }
 
 fn read_text(path: &Path) -> Result<String, Failure> {
-    let doing = format!("read {}", path.display());
+    let operation = format!("read {}", path.display());
     let mut text = String::new();
     let read =
         File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
-    if read.map_err(|error| Failure::other(&doing, &error))? as u64 > FILE_BYTES_MAX {
+    if read.map_err(|error| Failure::other(&operation, &error))? as u64 > FILE_BYTES_MAX {
         let reason = format!("it is larger than {FILE_BYTES_MAX} bytes");
-        return Err(Failure::failed(format!("cannot {doing}")).because(reason));
+        return Err(Failure::failed(format!("cannot {operation}")).because(reason));
     }
     Ok(text)
 }
