@@ -73,7 +73,7 @@ pub(crate) async fn record(broker: &Broker, events: &Mutex<Events>) {
     let active =
         || broker.controller().leader().filter(|_| !broker.peers().are_controllers_silent());
     let mut controller = active();
-    events.lock().complete_since = broker.date();
+    events.lock().complete_since = broker.wall_time();
     while !matches!(tokio::time::timeout(SAMPLE_INTERVAL, images.changed()).await, Ok(Err(_))) {
         let new = images.borrow_and_update().clone();
         let mut changes = Changes::between(&old, &new);
@@ -83,7 +83,7 @@ pub(crate) async fn record(broker: &Broker, events: &Mutex<Events>) {
         }
         old = new;
         controller = current;
-        events.lock().add(broker.date(), changes);
+        events.lock().add(broker.wall_time(), changes);
     }
 }
 

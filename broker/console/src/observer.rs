@@ -203,7 +203,7 @@ impl Observer {
         }
         // This broker's own start causes events. Let the others record them first.
         tokio::time::sleep(SAMPLE_INTERVAL).await;
-        let requested_at = broker.date();
+        let requested_at = broker.wall_time();
         let answers = query_all::<EventsCopy>(self, broker, &PeerQuery::Events).await.into_iter();
         let copies = answers.filter_map(|(id, answer)| Some((id, answer.into_answer()?)));
         if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {

@@ -62,7 +62,7 @@ impl ClusterQuery {
         let mut cluster_query = Self {
             admin: Admin::new(cluster.clone()),
             reachable: BTreeSet::new(),
-            now: broker.date(),
+            now: broker.wall_time(),
             schemas: SchemaCache::new(Registry::of_cluster(cluster.clone())),
             image: broker.image(),
             deadline: Instant::now() + PAGE_TIME,

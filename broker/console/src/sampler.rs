@@ -41,7 +41,7 @@ pub(crate) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
         let groups = Box::pin(sampler.tick(broker.coordinators(), RESPONSE_WAIT)).await;
         let complete = groups.iter().filter(|group| group.is_complete());
         let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
-        observer.lag_history.lock().add(broker.date(), lags);
+        observer.lag_history.lock().add(broker.wall_time(), lags);
     }
 }
 

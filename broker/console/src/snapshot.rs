@@ -121,7 +121,7 @@ impl ClusterSnapshot {
         });
         let mut snapshot = Self {
             here: broker.node_id(),
-            taken: broker.date(),
+            taken: broker.wall_time(),
             controller,
             voters: voters.collect(),
             is_isolated: broker.peers().is_cut_off(),

@@ -52,8 +52,8 @@ impl Clock {
         match self.wall {
             Wall::System => TimestampMs(millis(system_time())),
             Wall::Simulated { start, error } => {
-                let date = start.get().saturating_add(millis(self.started.elapsed()));
-                TimestampMs(date.saturating_add(error.load(Ordering::Relaxed)))
+                let wall_time = start.get().saturating_add(millis(self.started.elapsed()));
+                TimestampMs(wall_time.saturating_add(error.load(Ordering::Relaxed)))
             }
         }
     }

@@ -241,7 +241,7 @@ impl SchemaRegistry {
                 return Ok(reply);
             }
             job.caller_permissions.audit();
-            match broker.schema_log().append(cursor, batch_of(&entries, broker.date())).await {
+            match broker.schema_log().append(cursor, batch_of(&entries, broker.wall_time())).await {
                 Ok(true) => {
                     if job.request.is_deletion() {
                         // Lookups by id do not ask the leader, and would still find the schema.

@@ -84,8 +84,8 @@ impl Broker {
     }
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
-    pub fn date(&self) -> TimestampMs {
-        self.node.date()
+    pub fn wall_time(&self) -> TimestampMs {
+        self.node.wall_time()
     }
 
     /// Returns the broker epoch of this process, or −1 until it has registered.

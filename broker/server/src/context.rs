@@ -45,8 +45,8 @@ impl NodeContext {
     }
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
-    pub fn date(&self) -> TimestampMs {
-        self.peers.date()
+    pub fn wall_time(&self) -> TimestampMs {
+        self.peers.wall_time()
     }
 
     /// Returns the broker epoch of this process, or −1 until it has registered.

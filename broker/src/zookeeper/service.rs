@@ -79,7 +79,7 @@ impl Service {
         limit: Duration,
     ) -> Result<Outcome, Failure> {
         let id = self.broker.platform().random.seed();
-        let time_ms = self.broker.date().get();
+        let time_ms = self.broker.wall_time().get();
         let (sender, applied) = oneshot::channel();
         self.state().waiting.insert(id, sender);
         let written = async {

@@ -32,7 +32,7 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
     for (number, PlannedFault { at, kind, fault, victim }) in plan.faults.iter().enumerate() {
         fleet.supervise(began + *at).await;
         for disk in world.disks.iter() {
-            disk.set_time(world.date());
+            disk.set_time(world.wall_time());
         }
         let victim = victim % fleet.processes.len();
         world.log_event(Event::Note(format!("{fault:?} at {}", fleet.processes[victim].host)));

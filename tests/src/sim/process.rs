@@ -181,7 +181,7 @@ impl Process {
         let jitter = parking_lot::Mutex::new(jitter);
         let has_store = self.settings.iter().any(|it| it.starts_with("remote.store.url="));
         Platform {
-            clock: Clock::simulated(self.world.date(), self.clock_error),
+            clock: Clock::simulated(self.world.wall_time(), self.clock_error),
             random: Random::seeded(seed),
             workers: Workers::simulated(move || {
                 timed_disk.take_hang() + timed_disk.take_elapsed().min(WAIT_MAX) + (jitter.lock())()

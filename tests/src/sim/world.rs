@@ -128,7 +128,7 @@ impl World {
     }
 
     /// Returns the current date.
-    pub(super) fn date(&self) -> TimestampMs {
+    pub(super) fn wall_time(&self) -> TimestampMs {
         let passed = i64::try_from(self.history.now().as_millis()).unwrap_or(i64::MAX);
         TimestampMs(BEGINNING.get() + passed)
     }
@@ -174,7 +174,7 @@ impl World {
         let world = self.clone();
         options.platform = Platform {
             connector: Arc::new(self.network.network_of("client")),
-            clock: Clock::from_fn(move || world.date()),
+            clock: Clock::from_fn(move || world.wall_time()),
             random: Random::seeded(self.seed_of(u64::from(client) + 1_000)),
         };
         options

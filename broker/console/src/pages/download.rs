@@ -65,7 +65,7 @@ pub(super) async fn stream(
     let cluster_query = context.begin_query().await?;
     let topic = cluster_query.topic(&name).await?;
     require_read(&context, &name)?;
-    let search = record_query::search(&context.fields, context.broker.date())?;
+    let search = record_query::search(&context.fields, context.broker.wall_time())?;
     let extents = Extents::list(&cluster_query, &topic, &context.fields).await?;
     if extents.has_gaps {
         let reason = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));

@@ -55,7 +55,7 @@ pub(super) async fn page(
     viewer: Viewer,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let now = broker.date();
+    let now = broker.wall_time();
     let (requests, notices) = tokio::join!(
         answers::<Vec<(u64, Requested)>>(&console.observer, broker, &PeerQuery::Requesters),
         answers::<Vec<Notice>>(&console.observer, broker, &PeerQuery::Notices)

@@ -155,7 +155,7 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
 /// lag.
 fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> Markup {
     let mut points =
-        lag_history::points(&samples.into_iter().flatten().collect(), context.broker.date());
+        lag_history::points(&samples.into_iter().flatten().collect(), context.broker.wall_time());
     match points.last_mut() {
         None => {
             return html! { p.quiet { "The chart of the lag begins with the coordinator's next sample." } };

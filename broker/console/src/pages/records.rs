@@ -116,7 +116,7 @@ impl<'a> Results<'a> {
         topic: &'a Topic,
         fields: &'a Fields,
     ) -> Result<Self, PageError> {
-        let search = record_query::search(fields, context.broker.date())?;
+        let search = record_query::search(fields, context.broker.wall_time())?;
         let mut decoder = record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
         let extents = Extents::list(cluster_query, topic, fields).await?;
         let ends = positions_text(&extents.ends());

@@ -97,7 +97,7 @@ impl Stream {
         let topic = cluster_query.topic(&name).await?;
         require_read(&context, &name)?;
         let fields = &context.fields;
-        let now = context.broker.date();
+        let now = context.broker.wall_time();
         let goal = if fields.get("at").is_some() { Goal::Page } else { Goal::Count };
         let mut search = record_query::search(fields, now)?;
         // The histogram needs the level of every match.

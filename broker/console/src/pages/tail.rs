@@ -61,7 +61,7 @@ pub(super) async fn stream(
 ) -> Result<Response, PageError> {
     context.begin_query().await?.topic(&topic).await?;
     require_read(&context, &topic)?;
-    let search = record_query::search(&context.fields, context.broker.date())?;
+    let search = record_query::search(&context.fields, context.broker.wall_time())?;
     let search = Search { newest_first: true, limit: RECORDS, ..search };
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());

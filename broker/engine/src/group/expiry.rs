@@ -46,20 +46,22 @@ impl Coordinator {
         }
     }
 
-    /// Deletes the offsets that have expired as of `date`. If `date` is `None`, no offset expires.
-    /// Tombstones that do not fit into one batch are left to another expiry scan, which follows at
-    /// once.
+    /// Deletes the offsets that have expired as of `wall_time`. If `wall_time` is `None`, no offset
+    /// expires. Tombstones that do not fit into one batch are left to another expiry scan, which
+    /// follows at once.
     pub(super) fn expire_offsets(
         &mut self,
         now: Now,
-        date: Option<TimestampMs>,
+        wall_time: Option<TimestampMs>,
         out: &mut Out<Self>,
     ) {
-        if let Some(date) = date {
-            self.track_empty_groups(date);
+        if let Some(wall_time) = wall_time {
+            self.track_empty_groups(wall_time);
         }
-        let due =
-            self.stored.groups().flat_map(|(id, group)| self.cleanup_records(now, date, id, group));
+        let due = self
+            .stored
+            .groups()
+            .flat_map(|(id, group)| self.cleanup_records(now, wall_time, id, group));
         let is_complete = self.record_batch(due, out);
         let wait = if is_complete { self.config.expiry_interval() } else { Duration::ZERO };
         self.timers.set(Timer::Expiry, now.instant.after(wait));
@@ -107,11 +109,11 @@ impl Coordinator {
     }
 
     /// Returns the records that expire, move or timestamp the offsets of a group, followed by the
-    /// group's own tombstones if no offset remains. If `date` is `None`, no offset expires.
+    /// group's own tombstones if no offset remains. If `wall_time` is `None`, no offset expires.
     fn cleanup_records(
         &self,
         now: Now,
-        date: Option<TimestampMs>,
+        wall_time: Option<TimestampMs>,
         id: &GroupId,
         group: &StoredGroup,
     ) -> Vec<Record> {
@@ -127,13 +129,13 @@ impl Coordinator {
                 // The offsets of a topic in the trash are kept for its undeletion.
                 let is_in_trash = topic.starts_with(Trash::PREFIX);
                 let mut is_expired = false;
-                if let Some(date) = date
+                if let Some(wall_time) = wall_time
                     && let Some(since) = unneeded_since(group, live, empty_since, topic, commit)
                     && !subscribed.contains(&**topic)
                     && !is_staged
                     && !is_in_trash
                 {
-                    is_expired = self.is_expired(date, since, commit);
+                    is_expired = self.is_expired(wall_time, since, commit);
                 }
                 // The name under which the offset is kept, or `None` if it is deleted. An offset
                 // that has to move does not expire in the same scan.

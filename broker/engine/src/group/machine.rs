@@ -381,8 +381,8 @@ impl Coordinator {
 
     /// Runs the timers that are due, but stops after one that writes records, so that they are
     /// applied before the next timer runs. The caller ticks again at once if more timers are due.
-    /// `date` is the time for offset expiry, or `None` if the wall clock is untrusted.
-    fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
+    /// `wall_time` is the time for offset expiry, or `None` if the wall clock is untrusted.
+    fn tick(&mut self, now: Now, wall_time: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty()
             && let Some(timer) = self.timers.pop_due(now.instant)
         {
@@ -408,7 +408,7 @@ impl Coordinator {
                     self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout);
                 }
                 Timer::Moves => self.move_offsets(now, out),
-                Timer::Expiry => self.expire_offsets(now, date, out),
+                Timer::Expiry => self.expire_offsets(now, wall_time, out),
             }
         }
     }

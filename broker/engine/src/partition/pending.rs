@@ -54,7 +54,7 @@ mod tests {
         };
         let at = |ms| RetentionContext {
             policy,
-            date: Some(TimestampMs(ms)),
+            wall_time: Some(TimestampMs(ms)),
             ..RetentionContext::default()
         };
         let mut partition = led(3);

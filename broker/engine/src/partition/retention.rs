@@ -85,7 +85,7 @@ pub struct RetentionContext {
     /// The topic's settings.
     pub policy: RetentionPolicy,
     /// The wall clock time; `None` while the clock is not trusted.
-    pub date: Option<TimestampMs>,
+    pub wall_time: Option<TimestampMs>,
     /// True if the topic has just left the trash, and its owner has had no chance to raise
     /// `retention.ms`.
     pub is_retention_paused: bool,
@@ -255,7 +255,7 @@ fn end_of_expired<S: Iterator<Item = SegmentAge>>(
     segments: impl Fn() -> S,
 ) -> Option<Offset> {
     let segments = segments();
-    let now = inputs.context.date?;
+    let now = inputs.context.wall_time?;
     end_of_older(segments, inputs.offsets.start, now.get().saturating_sub(age_ms))
 }
 
@@ -275,7 +275,7 @@ pub(super) fn wanted_local_start<S: Iterator<Item = SegmentAge>>(
         // The sizes and timestamps of the segments may be wrong.
         OffloadReason::Retention if inputs.is_damaged => {}
         OffloadReason::Retention => {
-            if let Some(now) = inputs.context.date
+            if let Some(now) = inputs.context.wall_time
                 && let Some(age_ms) = limits.ms
                 && let Some(end) =
                     end_of_older(segments(), local_start, now.get().saturating_sub(age_ms))
@@ -416,12 +416,12 @@ mod tests {
             budget_bytes: Some(1),
             min_ms: Some(1),
         };
-        let date = Some(TimestampMs(200));
+        let wall_time = Some(TimestampMs(200));
         let [last_stable, high_watermark, end] = [Offset(100); 3];
         RetentionInputs {
             context: RetentionContext {
                 policy,
-                date,
+                wall_time,
                 would_reject_writes: true,
                 ..RetentionContext::default()
             },
@@ -454,8 +454,8 @@ mod tests {
         ("an undelete on a full disk", |inputs| (inputs.context.is_retention_paused, inputs.context.is_space_short) = (true, true), [60, 60, 60, 60, 60, 0]),
         ("a transaction", |inputs| inputs.offsets.last_stable = Offset(25), [60, 60, 25, 25, 60, 0]),
         ("a slow follower", |inputs| (inputs.offsets.last_stable, inputs.offsets.high_watermark) = (Offset(45), Offset(45)), [45, 45, 45, 45, RANGE, 0]),
-        ("an untrusted clock", |inputs| inputs.context.date = None, [0, 0, 0, 0, 60, 0]),
-        ("the same without a minimum", |inputs| (inputs.context.date, inputs.context.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
+        ("an untrusted clock", |inputs| inputs.context.wall_time = None, [0, 0, 0, 0, 60, 0]),
+        ("the same without a minimum", |inputs| (inputs.context.wall_time, inputs.context.policy.min_ms) = (None, None), [0, 60, 60, 0, 60, 0]),
         ("recent records", |inputs| inputs.context.policy.min_ms = Some(165), [60, 30, 30, 30, 60, 0]),
         ("replicas with free space", |inputs| inputs.context.would_reject_writes = false, [60, 60, 60, 0, 60, 0]),
         ("no limits", |inputs| inputs.context.policy = RetentionPolicy { deletes: true, ..RetentionPolicy::default() }, [0, 0, 0, 0, 60, 0]),
@@ -487,7 +487,7 @@ mod tests {
         ("a follower", |inputs| inputs.origin = LogOrigin::Follower(NOT_LEADER), [0, 0]),
         ("a link", |inputs| inputs.origin = LogOrigin::Linked, [70, 90]),
         ("damage", |inputs| inputs.is_damaged = true, [0, 90]),
-        ("an untrusted clock", |inputs| inputs.context.date = None, [50, 90]),
+        ("an untrusted clock", |inputs| inputs.context.wall_time = None, [50, 90]),
         ("a slow follower", |inputs| inputs.offsets.high_watermark = Offset(45), [45, 45]),
         ("an earlier offload", |inputs| inputs.offsets.local_start = Offset(80), [80, 90]),
         ("recent records", |inputs| inputs.context.policy.min_ms = Some(165), [70, 90]),
@@ -521,7 +521,7 @@ mod tests {
             let is_forbidden =
                 inputs.is_damaged || inputs.is_unlisted || inputs.origin != LogOrigin::Original;
             assert!(most <= 0 || (!is_forbidden && context.policy.deletes), "{inputs:?}");
-            assert!(age.max(pressure) <= 0 || context.date.is_some(), "{inputs:?}");
+            assert!(age.max(pressure) <= 0 || context.wall_time.is_some(), "{inputs:?}");
             let recent_from = context.policy.min_ms.map_or(100, |ms| 200 - ms);
             assert!(size.max(budget).max(pressure) <= recent_from, "{inputs:?}");
         }
@@ -536,7 +536,7 @@ mod tests {
                 inputs.context.policy.retention_bytes = retention_bytes;
                 change(&mut inputs);
                 for now in 0..next_deletion(&inputs, segments).map_or(1000, TimestampMs::get) {
-                    inputs.context.date = Some(TimestampMs(now));
+                    inputs.context.wall_time = Some(TimestampMs(now));
                     let most = decide(DeletionReason::Age, &inputs)
                         .max(decide(DeletionReason::Size, &inputs));
                     assert!(most <= 0, "{scenario}, with {retention_bytes:?} at {now}");

@@ -369,15 +369,16 @@ impl Coordinator {
     }
 
     /// Runs the timers that are due. Stops once a timer emits records, so that they are applied
-    /// before the next timer runs; the caller ticks again at once if another timer is due. `date`
-    /// is the wall-clock time for expiring ids, or `None` if the clock cannot be trusted.
-    fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
+    /// before the next timer runs; the caller ticks again at once if another timer is due.
+    /// `wall_time` is the wall-clock time for expiring ids, or `None` if the clock cannot be
+    /// trusted.
+    fn tick(&mut self, now: Now, wall_time: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
                 Some(Timer::Timeout(id)) => self.abort(now, id, out),
                 Some(Timer::Markers(id)) => self.retry_markers(now, id, out),
                 Some(Timer::Waiting(id)) => self.resume_waiting(now, &id, out),
-                Some(Timer::Expiry) => self.expire_ids(now, date, out),
+                Some(Timer::Expiry) => self.expire_ids(now, wall_time, out),
                 None => return,
             }
         }
@@ -433,16 +434,16 @@ impl Coordinator {
         }
     }
 
-    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. If
-    /// `date` is `None`, none is deleted.
-    fn expire_ids(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
+    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `wall_time`.
+    /// If `wall_time` is `None`, none is deleted.
+    fn expire_ids(&mut self, now: Now, wall_time: Option<TimestampMs>, out: &mut Out<Self>) {
         self.timers.set(Timer::Expiry, now.instant.after(self.config.expiry_interval));
-        let Some(date) = date else { return };
+        let Some(wall_time) = wall_time else { return };
         let expiration_ms =
             i64::try_from(self.config.id_expiration.as_millis()).unwrap_or(i64::MAX);
         for (id, transaction) in &self.stored {
             let is_idle = matches!(transaction.state, State::Empty | State::Complete(_));
-            let idle_ms = date.get().saturating_sub(transaction.updated.get());
+            let idle_ms = wall_time.get().saturating_sub(transaction.updated.get());
             // An open or prepared transaction never expires: its partitions still need their
             // markers. `assert_legal_transition` enforces this for each tombstone.
             if is_idle && idle_ms >= expiration_ms {

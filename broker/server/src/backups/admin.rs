@@ -28,7 +28,7 @@ pub(crate) async fn list(backups: &Backups) -> Result<Vec<ListedBackup>, ApiErro
     let _guard = backups.admin_lock.lock().await;
     let listing = Listing::fetch(bucket).await?;
     let image = backups.node.image();
-    let date = backups.node.date();
+    let wall_time = backups.node.wall_time();
     let unrelated = BTreeSet::from_iter(listing.unrelated(image.remote()));
     let mut described = Vec::new();
     for group in Vec::from_iter(listing.backups()).chunks(REQUESTS_MAX) {
@@ -40,7 +40,7 @@ pub(crate) async fn list(backups: &Backups) -> Result<Vec<ListedBackup>, ApiErro
             described.push(ListedBackup {
                 key: name.key(),
                 cluster_id: name.cluster_id.clone(),
-                age_ms: date.get().saturating_sub(name.time.get()).max(0),
+                age_ms: wall_time.get().saturating_sub(name.time.get()).max(0),
                 bytes: i64::try_from(*bytes).unwrap_or(i64::MAX),
                 is_own: name.is_own(image.remote()),
                 is_unrelated: unrelated.contains(name),
@@ -114,7 +114,7 @@ pub(crate) async fn claim(
     backups
         .node
         .controller
-        .submit(ClaimBackups { backups: generations, time: backups.node.date() })
+        .submit(ClaimBackups { backups: generations, time: backups.node.wall_time() })
         .await?
 }
 

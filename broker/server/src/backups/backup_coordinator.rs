@@ -88,7 +88,7 @@ impl BackupCoordinator {
         // The previous backup coordinator was active until the last generation. Until this one has
         // taken a backup, that is the best estimate of the age of the newest one.
         let last_generation = node.image().remote().last_generation();
-        let last_active_at = last_generation.map_or(node.date(), |generation| generation.time);
+        let last_active_at = last_generation.map_or(node.wall_time(), |generation| generation.time);
         *backups.up_to_date_at.lock() = Some(last_active_at);
         let gc_interval = node.config().remote.gc_interval;
         Self {
@@ -98,7 +98,7 @@ impl BackupCoordinator {
             last_backup: None,
             next_backup_at: Instant::now(),
             collected_at: last_active_at,
-            gc_number: garbage_collection::interval_number(node.date(), gc_interval),
+            gc_number: garbage_collection::interval_number(node.wall_time(), gc_interval),
             collections,
             collecting: None,
         }
@@ -142,8 +142,8 @@ impl BackupCoordinator {
         if !image.remote().damaged_partitions().is_empty() {
             interval = interval.min(DAMAGE_GC_INTERVAL);
         }
-        let date = self.backups.node.date();
-        let is_due = garbage_collection::interval_number(date, interval)
+        let wall_time = self.backups.node.wall_time();
+        let is_due = garbage_collection::interval_number(wall_time, interval)
             != garbage_collection::interval_number(self.collected_at, interval);
         let is_running = self.collecting.as_ref().is_some_and(|collecting| !collecting.is_closed());
         if !is_due || is_running {
@@ -159,7 +159,7 @@ impl BackupCoordinator {
         // The receiver lives as long as this task.
         drop(self.collections.send((garbage_collection, cancelled)));
         self.collecting = Some(collecting);
-        self.collected_at = date;
+        self.collected_at = wall_time;
         self.gc_number += 1;
     }
 
@@ -184,7 +184,7 @@ impl BackupCoordinator {
         }
         // After a jump of the clock, retention may delete records early. The last backup of a
         // series is kept for longer than the others, and still has them.
-        series.has_clock_jumped(self.backups.node.date())
+        series.has_clock_jumped(self.backups.node.wall_time())
     }
 
     /// Returns whether a new backup would have the same content as the last one.
@@ -210,7 +210,7 @@ impl BackupCoordinator {
     ) -> Result<(), ApiError> {
         let backups = Arc::clone(&self.backups);
         // These are read before the snapshot, so that any change during it causes another backup.
-        let date = backups.node.date();
+        let wall_time = backups.node.wall_time();
         let image = backups.node.image();
         let change_counters = Attempt::new(&backups).check_for_changes().await;
 
@@ -221,7 +221,7 @@ impl BackupCoordinator {
                 last.change_counters = None;
             }
         } else if self.is_last_backup_current(listing, change_counters.as_ref()) {
-            *backups.up_to_date_at.lock() = Some(date);
+            *backups.up_to_date_at.lock() = Some(wall_time);
             return Ok(());
         }
 
@@ -240,7 +240,7 @@ impl BackupCoordinator {
         self.check_incremental_segments(series, &backup).await?;
         let name = generation.write(&backups, &self.bucket, kind, backup).await?;
 
-        self.record_outcome(listing, inconsistency, date);
+        self.record_outcome(listing, inconsistency, wall_time);
         self.last_backup = Some(LastBackup { name, image, change_counters });
         Ok(())
     }
@@ -352,7 +352,7 @@ impl BackupCoordinator {
     /// fail. The objects that only they have needed are left to the garbage collection.
     async fn delete_expired(&self, listing: &Listing) {
         let node = &self.backups.node;
-        let date = node.peers.trusted_date();
+        let wall_time = node.peers.trusted_wall_time();
         let keep = node.config().remote.backup_keep;
         // The number of series that last about as long as `keep`.
         let series_min = keep.as_millis() / self.series_duration().as_millis();
@@ -364,7 +364,7 @@ impl BackupCoordinator {
             let remote = image.remote();
             let newest = listing.restorable(remote).next();
             for name in
-                listing.expired(remote, date, keep, series_min).into_iter().take(REQUESTS_MAX)
+                listing.expired(remote, wall_time, keep, series_min).into_iter().take(REQUESTS_MAX)
             {
                 assert!(name.is_own(remote), "{} belongs to another cluster", name.key());
                 assert_ne!(Some(name), newest, "the newest restorable backup never expires");

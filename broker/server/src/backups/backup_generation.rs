@@ -40,7 +40,7 @@ pub(super) struct IncrementalSeries {
     pub(super) id: Uuid,
     pub(super) began: Instant,
     /// The wall-clock time at that moment.
-    date: TimestampMs,
+    wall_time: TimestampMs,
     /// The number of its last backup generation.
     last: Option<u64>,
 }
@@ -50,14 +50,14 @@ impl IncrementalSeries {
         Self {
             id: backups.node.platform.random.uuid(),
             began: Instant::now(),
-            date: backups.node.date(),
+            wall_time: backups.node.wall_time(),
             last: None,
         }
     }
 
     /// Returns whether the wall clock was set since it began, by more than any correction would.
-    pub(super) fn has_clock_jumped(&self, date: TimestampMs) -> bool {
-        let elapsed_ms = date.get().saturating_sub(self.date.get());
+    pub(super) fn has_clock_jumped(&self, wall_time: TimestampMs) -> bool {
+        let elapsed_ms = wall_time.get().saturating_sub(self.wall_time.get());
         elapsed_ms.abs_diff(self.began.elapsed().as_millis() as i64) > CLOCK_JUMP_MS
     }
 
@@ -88,7 +88,7 @@ impl BackupGeneration {
     /// Commits the next backup generation of an incremental series.
     pub(super) async fn begin(backups: &Backups, series: Uuid) -> Result<Self, ApiError> {
         enable_feature(backups).await?;
-        let time = backups.node.date();
+        let time = backups.node.wall_time();
         let number = backups.node.controller.submit(BeginBackup { series, time }).await??;
         let image = backups.node.image();
         // The garbage collection would delete remote segments that an older image lacks.

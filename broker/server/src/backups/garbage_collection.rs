@@ -113,9 +113,9 @@ struct ReadBarrier {
 
 /// Returns the number of whole intervals since 1970. A garbage collection is due when it changes,
 /// so that restarts do not put it off.
-pub(super) fn interval_number(date: TimestampMs, interval: Duration) -> u64 {
+pub(super) fn interval_number(wall_time: TimestampMs, interval: Duration) -> u64 {
     let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
-    date.get().unsigned_abs() / interval_ms
+    wall_time.get().unsigned_abs() / interval_ms
 }
 
 /// Runs the requested garbage collections, one at a time.

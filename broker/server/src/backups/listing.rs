@@ -133,8 +133,8 @@ impl Listing {
         self.has_own(remote) && self.foreign(remote).is_empty()
     }
 
-    /// Returns the own backups that are no longer kept, newest first. `date` is `None` while the
-    /// clock cannot be trusted.
+    /// Returns the own backups that are no longer kept, newest first. `wall_time` is `None` while
+    /// the clock cannot be trusted.
     ///
     /// The newest one and the newest undamaged consistent one always stay. The [`RECENT`] ones stay
     /// until they are older than `keep`. The last consistent one of each incremental series stays
@@ -143,14 +143,14 @@ impl Listing {
     pub(super) fn expired(
         &self,
         remote: &Remote,
-        date: Option<TimestampMs>,
+        wall_time: Option<TimestampMs>,
         keep: Duration,
         series_min: usize,
     ) -> Vec<&BackupName> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
         // Without a trusted clock, no backup counts as old.
         let is_recent = |time: TimestampMs| {
-            date.is_none_or(|now| now.get().saturating_sub(time.get()) <= keep_ms)
+            wall_time.is_none_or(|now| now.get().saturating_sub(time.get()) <= keep_ms)
         };
         let mut own = Vec::from_iter(self.0.keys().rev().filter(|name| name.is_own(remote)));
 
@@ -287,12 +287,12 @@ mod tests {
             (&[(1, 9), (1, 11), (4, 1), (4, 2)], Some(99_000), &[]),
         ];
         let image = with_series(3);
-        for (backup_generations, date, expected) in cases {
+        for (backup_generations, wall_time, expected) in cases {
             let listing = listing(backup_generations);
             let keep = Duration::from_secs(5);
-            let expired = listing.expired(image.remote(), date.map(TimestampMs), keep, 0);
+            let expired = listing.expired(image.remote(), wall_time.map(TimestampMs), keep, 0);
             let expired = Vec::from_iter(expired.iter().map(|name| name.backup_generation));
-            assert_eq!(expired, expected, "{backup_generations:?} at {date:?}");
+            assert_eq!(expired, expected, "{backup_generations:?} at {wall_time:?}");
         }
     }
 
@@ -318,12 +318,16 @@ mod tests {
         });
         let listing = Listing(names.collect());
         let image = with_series(3);
-        for (date, last_expired) in [(5_000, 15), (99_000, 29)] {
-            let expired =
-                listing.expired(image.remote(), Some(TimestampMs(date)), Duration::from_secs(5), 0);
+        for (wall_time, last_expired) in [(5_000, 15), (99_000, 29)] {
+            let expired = listing.expired(
+                image.remote(),
+                Some(TimestampMs(wall_time)),
+                Duration::from_secs(5),
+                0,
+            );
             assert!(
                 expired.iter().map(|name| name.backup_generation).eq((2..=last_expired).rev()),
-                "{date}"
+                "{wall_time}"
             );
         }
     }

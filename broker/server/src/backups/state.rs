@@ -46,6 +46,6 @@ impl Backups {
     /// Returns the age of the newest consistent backup, if this broker is the backup coordinator.
     pub(super) fn backup_age_ms(&self) -> Option<i64> {
         let up_to_date_at = *self.up_to_date_at.lock();
-        up_to_date_at.map(|at| self.node.date().get().saturating_sub(at.get()).max(0))
+        up_to_date_at.map(|at| self.node.wall_time().get().saturating_sub(at.get()).max(0))
     }
 }

@@ -45,7 +45,7 @@ impl Coordinators {
     /// Lists the groups that this broker coordinates, and begins to forget all others.
     pub(super) async fn list_sampled_groups(&self) -> Vec<ListedGroup> {
         let listed = positions::list(self).await;
-        self.backlogs.lock().keep_only(&listed, self.node.date().get());
+        self.backlogs.lock().keep_only(&listed, self.node.wall_time().get());
         listed
     }
 
@@ -53,7 +53,7 @@ impl Coordinators {
     pub(super) async fn add_lag(self: &Arc<Self>, groups: &mut [Group], wait: Duration) {
         self.backlogs.lock().add_first_ends(groups);
         unread_records::fill(self, groups, wait).await;
-        let now = self.node.date().get();
+        let now = self.node.wall_time().get();
         let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
         self.backlogs.lock().fill(groups, now, report_loss);
     }
@@ -87,7 +87,7 @@ impl Coordinators {
             "records were deleted before a group had committed them"
         );
         let text = format!("Group {group} has lost {records} unread records of {topic}.");
-        self.partitions.notices.add(self.node.date(), (topic, Some(group)), text);
+        self.partitions.notices.add(self.node.wall_time(), (topic, Some(group)), text);
     }
 }
 

@@ -58,7 +58,7 @@ impl LagSampler {
     async fn list(&mut self, coordinators: &Coordinators) {
         let listed = coordinators.list_sampled_groups().await;
         self.ticks_until_listing = listed.len() / LISTED_GROUPS;
-        let now = coordinators.node.date().get();
+        let now = coordinators.node.wall_time().get();
         let backlogs = coordinators.backlogs.lock();
         (self.active.groups, self.idle.groups) =
             listed.into_iter().partition(|group| backlogs.is_active(group, now));

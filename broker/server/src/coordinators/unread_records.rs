@@ -132,7 +132,7 @@ impl Coordinators {
             drop(partition);
             search.run().ok()?
         };
-        let now = self.node.date().get();
+        let now = self.node.wall_time().get();
         let rate = self.partitions.write_rate(hosted) as i64;
         let policy = self.partitions.policy(&hosted.id.topic, config);
         let first = unread.map(|unread| {

@@ -304,7 +304,7 @@ impl Partitions {
                 hosted.force_dirty_for(task);
             }
         }
-        let due = self.dirty_sets.take(task, log_dir, self.dirty_set_date());
+        let due = self.dirty_sets.take(task, log_dir, self.dirty_set_time());
         // Loaded afterwards, so that newer settings are always followed by another work item.
         let topics = self.registry.topics();
         let mut work_items = Vec::with_capacity(due.len());
@@ -323,8 +323,8 @@ impl Partitions {
 
     /// Returns the date that deadlines are compared with. Some tasks use this node's clock, and
     /// others the time of the majority.
-    pub(super) fn dirty_set_date(&self) -> TimestampMs {
-        self.node.platform.clock.wall().max(self.node.peers.date())
+    pub(super) fn dirty_set_time(&self) -> TimestampMs {
+        self.node.platform.clock.wall().max(self.node.peers.wall_time())
     }
 
     /// Takes the work items that are due in any log dir.

@@ -97,7 +97,7 @@ impl Partitions {
         let excess_bytes = usage.used.saturating_sub(usage.max / 100 * stage.to_percent);
         let mut left = excess_bytes.div_ceil(PRODUCER_BYTES);
         // Appends record a producer's last use with the same clock.
-        let now = self.node.peers.date();
+        let now = self.node.peers.wall_time();
         let evictable = |hosted: &HostedPartition, partition: &Partition| {
             let producers = partition.log().producers();
             let ids = hosted.producer_reservations.lock().charged_to(tenant, producers);

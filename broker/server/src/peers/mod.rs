@@ -111,7 +111,7 @@ impl Peers {
     }
 
     /// Returns the timestamp for new records, corrected if this node's clock is wrong.
-    pub(crate) fn date(&self) -> TimestampMs {
+    pub(crate) fn wall_time(&self) -> TimestampMs {
         if self.clock_check.may_correct() {
             self.clock_check.correct(self.clock.now()).wall
         } else {
@@ -120,9 +120,9 @@ impl Peers {
         }
     }
 
-    /// Like [`Self::date`], but returns `None` while the wall clock cannot be trusted.
-    pub(crate) fn trusted_date(&self) -> Option<TimestampMs> {
-        self.clock_check.is_trusted(self.clock.now()).then(|| self.date())
+    /// Like [`Self::wall_time`], but returns `None` while the wall clock cannot be trusted.
+    pub(crate) fn trusted_wall_time(&self) -> Option<TimestampMs> {
+        self.clock_check.is_trusted(self.clock.now()).then(|| self.wall_time())
     }
 
     /// Returns whether no other node has been heard from for a session timeout, although some may

@@ -230,7 +230,7 @@ async fn prepare_batch(
     poll_fn(|cx| reserved.poll_resize(needed, cx)).await;
     let limit = OvercommitLimit::of(&reserved);
     let source = Arc::clone(share);
-    let now = queues.node.date();
+    let now = queues.node.wall_time();
     let build = move || {
         let mut content_at = originals.into_contents();
         let dead_letters = dead_letters

@@ -176,15 +176,15 @@ impl Driver {
     /// Ends the locks and delays that are over, and returns the time of the next one.
     fn advance_time(&self) -> Option<Instant> {
         let clock = self.queues.node.platform.clock;
-        let date = self.queues.node.peers.trusted_date();
+        let wall_time = self.queues.node.peers.trusted_wall_time();
         let now = clock.instant();
         let (events, wake_at) = self.share.with_window(|window| {
-            window.advance_time(now, date);
-            (window.take_events(), window.wake_at(now, self.queues.node.date()))
+            window.advance_time(now, wall_time);
+            (window.take_events(), window.wake_at(now, self.queues.node.wall_time()))
         })?;
         self.report(&events);
         let is_memory_limited = self.share.reserve_for_window();
-        let wake_at = if is_memory_limited || date.is_none() {
+        let wake_at = if is_memory_limited || wall_time.is_none() {
             Some(now.after(POLL_INTERVAL))
         } else {
             wake_at
@@ -201,7 +201,7 @@ impl Driver {
             "Records in {partition} ask for a longer delay than share.delivery.delay.max.ms={limit}. Share group {group} delivers them early, unless you raise that limit."
         );
         self.queues.partitions.notices.add(
-            self.queues.node.date(),
+            self.queues.node.wall_time(),
             (&partition.topic, Some(group)),
             text,
         );

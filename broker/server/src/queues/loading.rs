@@ -113,7 +113,7 @@ async fn first_offset(queues: &Arc<Queues>, share: &SharePartition) -> Result<i6
         OffsetReset::Latest => return Ok(offsets.high_watermark.get()),
         OffsetReset::ByDuration(age) => i64::try_from(age.as_millis()).unwrap_or(i64::MAX),
     };
-    let since = TimestampMs(queues.node.date().get().saturating_sub(age).max(0));
+    let since = TimestampMs(queues.node.wall_time().get().saturating_sub(age).max(0));
     let listing = share
         .hosted
         .lock_briefly()?
@@ -168,7 +168,7 @@ fn report_skipped(queues: &Queues, share: &SharePartition, start: i64) -> Result
     );
     share.with(|state| state.skipped = Some((start, text.clone())));
     let notices = &queues.partitions.notices;
-    let now = queues.node.date();
+    let now = queues.node.wall_time();
     let is_reported = notices.all().iter().any(|notice| {
         (notice.topic.as_str(), notice.group.as_deref()) == (partition.topic.as_str(), Some(group))
             && notice.at.abs_diff(now.get()) < NOTICE_INTERVAL_MS
@@ -214,7 +214,7 @@ async fn restore_lost_state(queues: &Queues, share: &SharePartition) -> Option<(
         key.group, share.hosted.id
     );
     queues.partitions.notices.add(
-        queues.node.date(),
+        queues.node.wall_time(),
         (&share.hosted.id.topic, Some(&key.group)),
         text,
     );

@@ -409,7 +409,7 @@ impl Fetcher {
         leader: LeaderOffsets,
     ) -> Result<Appended, String> {
         let node = &self.replication.node;
-        let now = node.date();
+        let now = node.wall_time();
         let mut partition = lock(hosted)?;
         let old_start = partition.log().start_offset();
         let old_producer_count = partition.log().producers().len();

@@ -50,7 +50,7 @@ fn validated(schema_log: &SchemaLog, bytes: Bytes) -> Result<RecordBatch, ApiErr
         timestamp_type: TimestampType::CreateTime,
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: i64::MAX,
-        now: schema_log.node.date(),
+        now: schema_log.node.wall_time(),
         compression: None,
         max_decompressed_record_size: AppendSchemaLog::BATCH_BYTES_MAX,
         decompressed_len_max: AppendSchemaLog::BATCH_BYTES_MAX,
@@ -85,7 +85,9 @@ async fn append(
             return Ok(false);
         }
         let origin = Origin::Client { verified: false };
-        hosted.write(|| partition.produce(vec![batch], schema_log.node.date(), origin, Some(all)))
+        hosted.write(|| {
+            partition.produce(vec![batch], schema_log.node.wall_time(), origin, Some(all))
+        })
     };
     let produced = produced.map_err(|error| match error {
         ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
@@ -108,7 +110,8 @@ async fn outcome(
     loop {
         signal.fired().await;
         let mut partition = hosted.lock()?;
-        if let Some(outcome) = partition.produce_result(awaited, None, schema_log.node.date()) {
+        if let Some(outcome) = partition.produce_result(awaited, None, schema_log.node.wall_time())
+        {
             return outcome;
         }
         signal = Signal::after(1);

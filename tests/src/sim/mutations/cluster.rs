@@ -168,7 +168,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
         file: "broker/server/src/logs/space/deletion.rs",
-        place: "date: «self.node.peers.trusted_date()»,",
+        place: "wall_time: «self.node.peers.trusted_wall_time()»,",
         wrong: "Some(self.node.platform.clock.wall())",
     },
     Mutation {

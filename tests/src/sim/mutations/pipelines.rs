@@ -15,7 +15,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         by: By::Budgets,
         file: "broker/server/src/logs/space/deletion.rs",
         place: "would_reject_writes, ..«self.retention_context(hosted, config)» }",
-        wrong: "RetentionContext { date: Some(self.node.platform.clock.wall()), ..self.retention_context(hosted, config) }",
+        wrong: "RetentionContext { wall_time: Some(self.node.platform.clock.wall()), ..self.retention_context(hosted, config) }",
     },
     Mutation {
         description: "a budget deletes the segment that the topic needs to fill it",

@@ -105,7 +105,7 @@ fn extend_backup(harness: &Harness) -> Result<BackupName> {
     let (key, content) = bucket.objects(BACKUPS_PREFIX).pop().context("there is no backup")?;
     let mut backup = Backup::decode(&content)?;
     let id = harness.world.metadata.image().topic(&topic("logs")).context("there is no topic")?.id;
-    let date = harness.world.date();
+    let wall_time = harness.world.wall_time();
     let end = Offset(REMOTE_SEGMENTS_PER_PARTITION);
     for log in backup.logs.iter_mut().filter(|log| log.partition.0 == id) {
         log.remote = RemoteLog {
@@ -117,7 +117,7 @@ fn extend_backup(harness: &Harness) -> Result<BackupName> {
         bucket.apply(|objects| {
             objects.extend(
                 (0..REMOTE_SEGMENTS_PER_PARTITION)
-                    .map(|offset| remote_segment_of(log.partition, Offset(offset), date)),
+                    .map(|offset| remote_segment_of(log.partition, Offset(offset), wall_time)),
             )
         });
     }
@@ -209,7 +209,7 @@ fn longest_pause_of_backups(harness: &Harness) -> Duration {
     let mut times = Vec::from_iter(
         names.filter(|name| name.kind == BackupKind::Consistent).map(|name| name.time),
     );
-    times.push(harness.world.date());
+    times.push(harness.world.wall_time());
     Duration::from_millis(
         times
             .windows(2)

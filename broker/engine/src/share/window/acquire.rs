@@ -63,9 +63,9 @@ pub struct Acquired {
 }
 
 impl Window {
-    /// Ends the locks, the backoffs and the delays that are over. `date` is `None` while the wall
-    /// clock cannot be trusted.
-    pub fn advance_time(&mut self, now: Instant, date: Option<TimestampMs>) {
+    /// Ends the locks, the backoffs and the delays that are over. `wall_time` is `None` while the
+    /// wall clock cannot be trusted.
+    pub fn advance_time(&mut self, now: Instant, wall_time: Option<TimestampMs>) {
         self.expire_locks(now);
         while let Some((_, start, end)) =
             self.backoffs.first().copied().filter(|backoff| backoff.0 <= now)
@@ -76,16 +76,18 @@ impl Window {
                 _ => None,
             });
         }
-        for (waiting, date) in self.waiting.iter_mut().zip(date) {
-            waiting.advance_time(date.get());
+        for (waiting, wall_time) in self.waiting.iter_mut().zip(wall_time) {
+            waiting.advance_time(wall_time.get());
         }
     }
 
     /// Returns the next time at which a lock, a backoff or a delay ends.
-    pub fn wake_at(&self, now: Instant, date: TimestampMs) -> Option<Instant> {
+    pub fn wake_at(&self, now: Instant, wall_time: TimestampMs) -> Option<Instant> {
         let due = self.waiting.as_ref().and_then(|waiting| waiting.next_due());
         let due = due.map(|at| {
-            now.after(Duration::from_millis(at.saturating_sub(date.get()).max(1).unsigned_abs()))
+            now.after(Duration::from_millis(
+                at.saturating_sub(wall_time.get()).max(1).unsigned_abs(),
+            ))
         });
         [self.backoffs.first().map(|backoff| backoff.0), self.next_expiry, due]
             .into_iter()
@@ -154,7 +156,7 @@ impl Window {
     pub fn acquire(
         &mut self,
         request: &AcquireRequest,
-        (now, date): (Instant, Option<TimestampMs>),
+        (now, wall_time): (Instant, Option<TimestampMs>),
         from: i64,
         batches: &[Batch],
     ) -> Vec<Acquired> {
@@ -176,8 +178,8 @@ impl Window {
                 return acquired;
             }
             at = batch.offsets.end;
-            if let Some(date) = date {
-                self.expire_records(batch.offsets.clone(), date);
+            if let Some(wall_time) = wall_time {
+                self.expire_records(batch.offsets.clone(), wall_time);
             }
             for (range, count) in Vec::from_iter(self.eligible(batch.offsets.clone())) {
                 let most = left.min(self.settings.locks_max - self.held);
@@ -268,14 +270,14 @@ impl Window {
     }
 
     /// Abandons the records that have been due for longer than `share.record.ttl.ms`.
-    fn expire_records(&mut self, offsets: Range<i64>, date: TimestampMs) {
+    fn expire_records(&mut self, offsets: Range<i64>, wall_time: TimestampMs) {
         let Some(waiting) = &mut self.waiting else { return };
-        waiting.advance_time(date.get());
+        waiting.advance_time(wall_time.get());
         let Some(ttl_ms) = self.settings.ttl_ms else { return };
         let is_expired = |offset: &i64| {
             waiting
                 .due_since(*offset)
-                .is_some_and(|since| date.get().saturating_sub(since) > ttl_ms)
+                .is_some_and(|since| wall_time.get().saturating_sub(since) > ttl_ms)
         };
         let expired = Vec::from_iter(
             waiting.ready.within(offsets).flat_map(|(range, ())| range).filter(is_expired),

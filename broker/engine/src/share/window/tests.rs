@@ -39,8 +39,8 @@ impl Queue {
     /// Returns the acquired offsets with their delivery counts.
     fn fetch(&mut self, member: &str, records: i64) -> Vec<(i64, i16)> {
         let now = self.now();
-        let date = Some(TimestampMs(self.now_ms as i64));
-        self.window.advance_time(now, date);
+        let wall_time = Some(TimestampMs(self.now_ms as i64));
+        self.window.advance_time(now, wall_time);
         let Some(from) = self.window.wanted().filter(|from| *from < self.log_end) else {
             return Vec::new();
         };
@@ -59,7 +59,7 @@ impl Queue {
         let batches = Vec::from_iter((from / 10 * 10..self.log_end).step_by(10).map(batch));
         let acquired = self.window.acquire(
             &AcquireRequest { member: member.into(), records, has_others: false },
-            (now, date),
+            (now, wall_time),
             from,
             &batches,
         );

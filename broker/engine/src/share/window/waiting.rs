@@ -96,8 +96,10 @@ impl Waiting {
     }
 
     /// Marks the records as due whose delivery time has been reached.
-    pub(super) fn advance_time(&mut self, date: i64) {
-        while let Some((_, offset)) = self.timers.first().copied().filter(|(at, _)| *at <= date) {
+    pub(super) fn advance_time(&mut self, wall_time: i64) {
+        while let Some((_, offset)) =
+            self.timers.first().copied().filter(|(at, _)| *at <= wall_time)
+        {
             self.timers.pop_first();
             self.records.entry(offset).and_modify(|entry| entry.is_due = true);
             self.update_readiness(offset);

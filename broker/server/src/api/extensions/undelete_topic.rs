@@ -23,7 +23,7 @@ impl Handler for UndeleteTopic {
             allowed = allowed.and(recorded);
         }
         allowed.map_err(|denial| ApiError::new(denial.code(), denial.to_string()))?;
-        let restore = RestoreTopic { id, name: self.name.clone(), at: from.broker.date() };
+        let restore = RestoreTopic { id, name: self.name.clone(), at: from.broker.wall_time() };
         from.broker.node.controller.submit(restore).await??;
         tracing::info!(topic = self.name, %id, principal = %from.client.principal, "undeleted a topic");
         Ok(())

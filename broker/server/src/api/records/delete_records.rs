@@ -184,7 +184,7 @@ fn delete(
         tracing::info!(partition = %hosted.id, %from, %to, %principal, %address, "deleted records on request");
         let text =
             format!("Deleted the offsets {from} to {} of {} on request.", to.get() - 1, hosted.id);
-        broker.partitions.notices.add(broker.date(), (&hosted.id.topic, None), text);
+        broker.partitions.notices.add(broker.wall_time(), (&hosted.id.topic, None), text);
     }
     Ok((Arc::clone(hosted), deletion))
 }

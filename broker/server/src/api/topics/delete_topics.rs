@@ -87,7 +87,7 @@ impl Api for DeleteTopicsRequest {
             });
             let uses_trash = broker.config().topics.topic_delete_delay_ms > 0;
             let admitted = admitted.collect();
-            let at = broker.date();
+            let at = broker.wall_time();
             let outcomes = if uses_trash {
                 let by = Arc::clone(&principal);
                 decide(&broker, admitted, |topics| controller::TrashTopics { topics, at, by }).await

@@ -139,7 +139,7 @@ fn append(
         .by_id(hosted.topic_id)
         .map_or(1, |hosted_topic| hosted_topic.config().min_insync_replicas);
     let producer = producer(marker.producer_id, marker.producer_epoch);
-    let now = broker.date();
+    let now = broker.wall_time();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
     let unreachable = broker.node.peers.lease.unreachable_nodes();
     let all = AcksAll { min_insync_replicas, unreachable, waiter: pending.waker() };

@@ -49,7 +49,7 @@ impl Copier {
         }
         let first = self.served % partitions.len();
         partitions.rotate_left(first);
-        let sent_at = self.manager.node.date();
+        let sent_at = self.manager.node.wall_time();
         let response = self.send(&partitions, wait).await;
         let response = match response {
             Ok(response) => response,
@@ -202,8 +202,9 @@ impl Copier {
         let producer = last_producer(&records.records);
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
-        let appended = hosted
-            .write(|| partition.append_from_source(*position, records, self.manager.node.date()));
+        let appended = hosted.write(|| {
+            partition.append_from_source(*position, records, self.manager.node.wall_time())
+        });
         let has_new_start = partition.log().start_offset() > start;
         self.manager.partitions.propose_update(hosted, &partition);
         let wants_sync = partition.log().config().wants_flushes();

@@ -37,7 +37,7 @@ impl Copier {
             .get(&hosted.key())
             .and_then(|progress| progress.complete_at);
         let complete_at = known.or(since).unwrap_or(TimestampMs(0));
-        if self.manager.node.date().get().saturating_sub(complete_at.get()) < kept_ms {
+        if self.manager.node.wall_time().get().saturating_sub(complete_at.get()) < kept_ms {
             return Ok(());
         }
         let reason = format!(

@@ -251,7 +251,7 @@ impl Uploader {
             }
         };
         let deadline = wait
-            .map(|wait| TimestampMs(partitions.dirty_set_date().get() + wait.as_millis() as i64));
+            .map(|wait| TimestampMs(partitions.dirty_set_time().get() + wait.as_millis() as i64));
         work_item.end(deadline);
     }
 }

@@ -62,7 +62,7 @@ impl Partitions {
         let history = image.trash().history(hosted.topic_id);
         RetentionContext {
             policy: self.policy(&hosted.id.topic, config),
-            date: self.node.peers.trusted_date(),
+            wall_time: self.node.peers.trusted_wall_time(),
             is_retention_paused: history.is_some_and(|history| history.state.is_retention_paused),
             is_space_short: self.dirs[hosted.log_dir()].space.is_nearly_full()
                 || image.brokers().active().any(|other| other.read_only),
@@ -276,7 +276,7 @@ impl Partitions {
         let text = format!(
             "Deleted the offsets {from} to {last} of {id} early, because a disk of broker {replica} is under pressure."
         );
-        self.notices.add(self.node.peers.date(), (&id.topic, None), text);
+        self.notices.add(self.node.peers.wall_time(), (&id.topic, None), text);
     }
 
     /// Locks a partition for `work`, if this broker leads it in the epoch of the request.

@@ -118,15 +118,15 @@ impl Expiry {
         self.deletions = deletions;
     }
 
-    /// Returns the deletions that are at least `delay` old. `date` is `None` while the wall clock
-    /// cannot be trusted.
+    /// Returns the deletions that are at least `delay` old. `wall_time` is `None` while the wall
+    /// clock cannot be trusted.
     fn expired(
         &mut self,
         now: Instant,
-        date: Option<TimestampMs>,
+        wall_time: Option<TimestampMs>,
         delay: Duration,
     ) -> Vec<Deletion> {
-        if date.is_none() {
+        if wall_time.is_none() {
             self.trusted_since = None;
         } else if self.trusted_since.is_none() {
             self.trusted_since = Some(now);
@@ -134,9 +134,9 @@ impl Expiry {
         // Until then, a broker that has observed a deletion may still correct its date.
         let are_dates_final =
             self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
-        let cutoff_ms = match date {
-            Some(date) if are_dates_final => {
-                Some(date.get().saturating_sub(delay.as_millis() as i64))
+        let cutoff_ms = match wall_time {
+            Some(wall_time) if are_dates_final => {
+                Some(wall_time.get().saturating_sub(delay.as_millis() as i64))
             }
             _ => None,
         };
@@ -150,10 +150,10 @@ impl Expiry {
 
     /// Returns the deletions that this process has seen happen, and whose dates are too early. Each
     /// comes with its correct date.
-    fn misdated(&self, now: Instant, date: TimestampMs) -> Vec<DatedDeletion> {
+    fn misdated(&self, now: Instant, wall_time: TimestampMs) -> Vec<DatedDeletion> {
         self.select(|(deletion, at)| {
             let corrected_ms =
-                date.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
+                wall_time.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
             let is_early = corrected_ms - at.get() > SKEW_MAX.as_millis() as i64;
             (is_early && !self.inherited.contains(&deletion))
                 .then_some((deletion, TimestampMs(corrected_ms)))
@@ -216,7 +216,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         }
 
         // Every broker tracks the ages, so that any of them can take over the purges.
-        let expired = expiry.expired(now, peers.trusted_date(), delay);
+        let expired = expiry.expired(now, peers.trusted_wall_time(), delay);
         let grace_period =
             UNDELETE_GRACE_PERIOD.max(2 * config.transactions.transaction_max_timeout);
         let finished = undeleted.older_than(now, unfinished_undeletes(&image), grace_period);
@@ -235,7 +235,7 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         // A clock that is unverified may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
         if peers.clock_check.wrong_by(now).is_none() {
-            let misdated = expiry.misdated(now.instant, peers.date());
+            let misdated = expiry.misdated(now.instant, peers.wall_time());
             if !misdated.is_empty() {
                 let request = RedateDeletions { topics: misdated };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
@@ -344,7 +344,7 @@ fn report(partitions: &Partitions, topics: Vec<DeletedTopic>, reason: &str) {
         partitions.node.metrics.totals.topics_purged_early.increment();
         warn!(topic = %name, %id, reason, "purged a deleted topic early");
         let text = format!("Purged the deleted topic {name} early, because {reason}.");
-        partitions.notices.add(partitions.node.peers.date(), (&name, None), text);
+        partitions.notices.add(partitions.node.peers.wall_time(), (&name, None), text);
     }
 }
 
@@ -423,8 +423,9 @@ mod tests {
         let old = [(DELETION, LAST_WEEK)];
         let mut expiry = Expiry::new(&old);
         expiry.update(old.to_vec(), Instant::default());
-        let mut expired =
-            |waits: u32, date| expiry.expired(Instant(waits * CORRECTION_WAIT), date, DELAY);
+        let mut expired = |waits: u32, wall_time| {
+            expiry.expired(Instant(waits * CORRECTION_WAIT), wall_time, DELAY)
+        };
         assert_eq!(expired(0, Some(TODAY)), []);
         // An untrusted clock starts the wait again.
         assert_eq!(expired(1, None), []);

@@ -34,7 +34,7 @@ impl Partitions {
     ) {
         let Some(history) = image.trash().history(hosted.topic_id) else { return };
         let end = partition.offsets().end;
-        let now = self.node.peers.date();
+        let now = self.node.peers.wall_time();
         let transaction_outcome =
             |producer, began| history.transaction_outcome(producer, &hosted.id, began);
         let are_ended = hosted.write(|| {

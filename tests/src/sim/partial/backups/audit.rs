@@ -95,7 +95,7 @@ impl Audit {
         if name.kind == BackupKind::Consistent {
             // A backup coordinator lists the backups just before its first attempt, and may do so
             // again once the backup generation has begun.
-            let age = Duration::from_millis(world.date().get().abs_diff(name.time.get()));
+            let age = Duration::from_millis(world.wall_time().get().abs_diff(name.time.get()));
             let began = upload.listed_at.into_iter().flatten().find(|at| at.elapsed() > age);
             let began = began.context("its backup coordinator has not listed the backups")?;
             model.check(&contents, began)?;

@@ -69,7 +69,7 @@ pub(super) async fn run(harness: &mut Harness, model: &mut Model) -> Result<()> 
 fn set_clock(harness: &mut Harness, id: NodeId, error: i64) {
     harness.log_event(format!("the clock of node {id} is wrong by {error} ms"));
     harness.node(id).set_clock(error);
-    harness.world.disk(id).set_time(TimestampMs(harness.world.date().get() + error));
+    harness.world.disk(id).set_time(TimestampMs(harness.world.wall_time().get() + error));
 }
 
 /// Gives the files of a stopped node any times, as a copy or a restore may.
@@ -80,7 +80,7 @@ fn change_file_times(harness: &mut Harness, id: NodeId) -> Result<()> {
     for subdir in subdirs.filter(|entry| entry.is_dir && !entry.name.starts_with(UNDATED)) {
         let subdir = dir.join(subdir.name);
         for file in disk.list(&subdir)?.into_iter().filter(|entry| !entry.is_dir) {
-            let time = harness.world.date().get() + DAY_MS * harness.rng.random_range(-30..30);
+            let time = harness.world.wall_time().get() + DAY_MS * harness.rng.random_range(-30..30);
             disk.open(&subdir.join(file.name), OpenMode::Write)?.set_modified(TimestampMs(time))?;
         }
     }

@@ -127,6 +127,7 @@ fn record_of(queue: &Queue, number: usize, job: &Job) -> Record {
         .partition(job.topic_partition.partition);
     let record = Record { key: job.key.clone(), ..record }.header(NUMBER, number.to_string());
     let Some(delay) = job.delay else { return record };
-    let due = queue.world.date().get() + i64::try_from(delay.as_millis()).expect("fits an i64");
+    let due =
+        queue.world.wall_time().get() + i64::try_from(delay.as_millis()).expect("fits an i64");
     record.header(DUE, due.to_string())
 }

@@ -106,7 +106,7 @@ impl ProduceContext {
         let bytes = batch.size_in_bytes() as u64;
         let record_count = u64::from(batch.header().record_count.unsigned_abs());
         let origin = Origin::Client { verified: verified_at.is_some() };
-        let now = broker.date();
+        let now = broker.wall_time();
         broker.node.peers.clock_check.record_producer_timestamp(batch.header().max_timestamp, now);
         let admission = Admission::new(self, &hosted, &batch, verified_at, now);
 

@@ -266,8 +266,12 @@ impl ProduceContext {
         }
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
         let decompression_limits = self.broker.decompression_limits();
-        let rules =
-            produce_rules(&topic.config(), self.version, self.broker.date(), decompression_limits);
+        let rules = produce_rules(
+            &topic.config(),
+            self.version,
+            self.broker.wall_time(),
+            decompression_limits,
+        );
         let bytes = data.records.unwrap_or_default();
         let records = Records::validate_inline(bytes, rules, decompression_budget)?;
         if self.transaction.is_none() && records.transaction().is_some() {

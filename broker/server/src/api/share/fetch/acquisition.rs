@@ -440,7 +440,7 @@ impl Acquisition {
         let batches =
             batches::describe(&self.broker, &self.quota_owner, share, chunk, decoding).await?;
         let time =
-            (self.broker.node.platform.clock.instant(), self.broker.node.peers.trusted_date());
+            (self.broker.node.platform.clock.instant(), self.broker.node.peers.trusted_wall_time());
         let (acquired, next) = share.with(|state| {
             let span = batches.last().map_or(1, |last| last.offsets.end - batches[0].offsets.start);
             state.record_bytes = chunk.bytes.len() / span.max(1) as usize + 1;

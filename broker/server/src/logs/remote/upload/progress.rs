@@ -280,7 +280,7 @@ impl Partitions {
             // All records that were pending then are uploaded, or this leader has not seen any yet.
             _ => {
                 let oldest = inherited.and_then(|search| search.run().ok().flatten());
-                let age_ms = match (self.node.peers.trusted_date(), oldest) {
+                let age_ms = match (self.node.peers.trusted_wall_time(), oldest) {
                     (Some(now), Some(oldest)) => now.get().saturating_sub(oldest.timestamp.get()),
                     _ => 0,
                 };

@@ -254,7 +254,7 @@ pub(super) fn build_object(
         (Some(timestamp), _) => timestamp,
         (None, Some(timestamp)) if timestamp.get() >= 0 => timestamp,
         // Retention needs an age, even for records without timestamps.
-        (None, _) => partitions.node.peers.date(),
+        (None, _) => partitions.node.peers.wall_time(),
     };
     let mut partition = hosted.lock_briefly().ok()?;
     let epoch_range = choose_epoch_range(&mut partition, end)?;
