@@ -200,7 +200,7 @@ impl Plan {
     pub(super) fn of_link(seed: u64) -> [Self; 2] {
         let mut rng = SmallRng::seed_from_u64(seed);
         let length = Duration::from_secs(rng.random_range(20..36));
-        let [mut source, mut here] = [1, 2].map(|bit| {
+        let [mut source, mut target] = [1, 2].map(|bit| {
             let mut plan = Self::of(rng.random(), seed & bit != 0);
             // A switch waits until the sessions of members that have vanished expire.
             plan.settings.push("group.consumer.session.timeout.ms=6000".into());
@@ -208,14 +208,14 @@ impl Plan {
         });
         // The clusters share a network, and the settings of each allow for the latency that it has
         // drawn.
-        here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
+        target.shape.latency_max = target.shape.latency_max.min(source.shape.latency_max);
         if seed.is_multiple_of(5) {
             source.remove_faults();
-            here.remove_faults();
+            target.remove_faults();
         } else {
             source.add_source_faults(&mut rng);
         }
-        [source, here]
+        [source, target]
     }
 
     /// Removes the faults, and selects members that commit on revocation, with both protocols.

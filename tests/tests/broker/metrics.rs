@@ -286,11 +286,11 @@ async fn the_metrics_of_a_link_follow_it_through_the_loss_of_its_source_and_a_sw
     });
     let new = new.expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let change = async |action| {
         let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };
-        let checks = here.admin().change_link(change).await.expect("the change is valid");
+        let checks = target.admin().change_link(change).await.expect("the change is valid");
         assert!(checks.iter().all(|check| check.passed), "{checks:?}");
     };
     let reaches = async |metric: &str, labels: &str, is_right: fn(f64) -> bool| {
@@ -303,7 +303,7 @@ async fn the_metrics_of_a_link_follow_it_through_the_loss_of_its_source_and_a_sw
 
     let bootstrap = old.address().to_string();
     let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
-    here.admin().create_link(spec).await.expect("the link is created");
+    target.admin().create_link(spec).await.expect("the link is created");
     reaches("topics", ",state=\"copying\"", |count| count == 1.0).await;
     source.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     reaches("copied_bytes_total", "", |bytes| bytes > 0.0).await;

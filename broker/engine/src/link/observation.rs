@@ -50,12 +50,12 @@ impl Observation {
 
     fn lag(&self) -> Option<FailedPrecondition> {
         let mut differing = Vec::new();
-        for (here, source) in &self.partitions {
-            let partition = here.partition();
+        for (target, source) in &self.partitions {
+            let partition = target.partition();
             let theirs = source.high_watermark;
             // The source is decommissioned after the switch, so a record counts only once it is as
             // safe here as one that was acknowledged for `acks=all`.
-            let ours = if here.end > theirs { here.end } else { here.durable };
+            let ours = if target.end > theirs { target.end } else { target.durable };
             if ours != theirs {
                 differing.push(format!("{partition} (offset {ours} here, {theirs} at the source)"));
             } else if !source.is_replicated {
@@ -69,9 +69,9 @@ impl Observation {
 
     fn producers(&self, earlier: &Self) -> Option<FailedPrecondition> {
         let mut written = Vec::new();
-        for ((here, source), (_, before)) in self.partitions.iter().zip(&earlier.partitions) {
-            let partition = here.partition();
-            match here.recent_producer {
+        for ((target, source), (_, before)) in self.partitions.iter().zip(&earlier.partitions) {
+            let partition = target.partition();
+            match target.recent_producer {
                 Some(ProducerId::NONE) => {
                     written.push(format!("{partition} (a producer without an id)"));
                 }
@@ -93,9 +93,9 @@ impl Observation {
             open.push(format!("\"{id}\""));
         }
         // Only the log shows a hanging transaction, or any transaction before Kafka 3.0.
-        for (here, source) in &self.partitions {
+        for (target, source) in &self.partitions {
             if source.last_stable < source.high_watermark {
-                open.push(format!("{} from offset {}", here.partition(), source.last_stable));
+                open.push(format!("{} from offset {}", target.partition(), source.last_stable));
             }
         }
         let remedy = "Wait until they end or time out.";
@@ -109,12 +109,12 @@ impl Observation {
 
     fn replicas(&self) -> Option<FailedPrecondition> {
         let mut unwritable = Vec::new();
-        for (here, _) in &self.partitions {
-            let partition = here.partition();
-            if !here.has_replicas {
+        for (target, _) in &self.partitions {
+            let partition = target.partition();
+            if !target.has_replicas {
                 let reason = "fewer in-sync replicas than min.insync.replicas";
                 unwritable.push(format!("{partition} ({reason})"));
-            } else if !here.has_space {
+            } else if !target.has_space {
                 unwritable.push(format!("{partition} (the leader's disk is full)"));
             }
         }
@@ -136,7 +136,7 @@ mod tests {
 
     /// Returns two logs that end at offset 9, without clients.
     fn quiescent() -> Observation {
-        let here = Progress {
+        let target = Progress {
             topic: TopicName::new("logs").expect("a valid name"),
             index: PartitionIndex(0),
             durable: Offset(9),
@@ -147,27 +147,35 @@ mod tests {
         };
         let source =
             SourceEnd { high_watermark: Offset(9), last_stable: Offset(9), is_replicated: true };
-        Observation { partitions: vec![(here, source)], ..Observation::default() }
+        Observation { partitions: vec![(target, source)], ..Observation::default() }
     }
 
     #[test]
     fn each_failed_precondition_prevents_the_switch_and_is_named() {
         type Change = fn(&mut Progress, &mut SourceEnd);
         let cases: [(Change, Check, &str); 8] = [
-            (|here, _| here.durable = Offset(8), Check::Lag, "(offset 8 here, 9 at the source)"),
-            (|here, _| here.end = Offset(10), Check::Lag, "(offset 10 here, 9 at the source)"),
+            (
+                |target, _| target.durable = Offset(8),
+                Check::Lag,
+                "(offset 8 here, 9 at the source)",
+            ),
+            (|target, _| target.end = Offset(10), Check::Lag, "(offset 10 here, 9 at the source)"),
             (|_, source| source.is_replicated = false, Check::Lag, "has not replicated"),
-            (|here, _| here.recent_producer = Some(ProducerId(7)), Check::Producers, "id 7"),
-            (|here, _| here.recent_producer = Some(ProducerId::NONE), Check::Producers, "an id"),
+            (|target, _| target.recent_producer = Some(ProducerId(7)), Check::Producers, "id 7"),
+            (
+                |target, _| target.recent_producer = Some(ProducerId::NONE),
+                Check::Producers,
+                "an id",
+            ),
             (|_, source| source.last_stable = Offset(8), Check::Transactions, "from offset 8"),
-            (|here, _| here.has_replicas = false, Check::Replicas, "min.insync.replicas"),
-            (|here, _| here.has_space = false, Check::Replicas, "disk is full"),
+            (|target, _| target.has_replicas = false, Check::Replicas, "min.insync.replicas"),
+            (|target, _| target.has_space = false, Check::Replicas, "disk is full"),
         ];
         assert_eq!(quiescent().failed_preconditions(&quiescent()), []);
         for (change, check, text) in cases {
             let mut seen = quiescent();
-            let (here, source) = &mut seen.partitions[0];
-            change(here, source);
+            let (target, source) = &mut seen.partitions[0];
+            change(target, source);
             let failed_preconditions = seen.failed_preconditions(&quiescent());
             assert_eq!(failed_preconditions.len(), 1, "{failed_preconditions:?}");
             assert_eq!(failed_preconditions[0].check, check);

@@ -18,7 +18,7 @@ use super::sources::LinkSource;
 use crate::logs::hosted::HostedPartition;
 
 /// Describes one link, or all of them, as this broker sees them.
-pub(crate) fn here(
+pub(crate) fn local_view(
     manager: &LinkManager,
     name: Option<&str>,
 ) -> Result<Vec<LinkDescription>, ApiError> {
@@ -52,7 +52,7 @@ pub(super) async fn high_watermarks(
 /// Returns one broker's description of a link.
 async fn on_broker(manager: &LinkManager, id: NodeId, name: &str) -> Option<LinkDescription> {
     if id == manager.node.id {
-        return here(manager, Some(name)).ok()?.pop();
+        return local_view(manager, Some(name)).ok()?.pop();
     }
     let request = DescribeLinks { name: Some(name.to_owned()) };
     manager.node.peers.call_for_task("link", id, &request, 0).await.ok()?.content?.pop()

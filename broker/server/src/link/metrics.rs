@@ -12,7 +12,7 @@ use crate::telemetry::{OTHERS, Page};
 
 /// Adds the metrics of all links.
 pub fn observe(manager: &LinkManager, page: &mut Page) {
-    for link in describe::here(manager, None).unwrap_or_default() {
+    for link in describe::local_view(manager, None).unwrap_or_default() {
         if let Ok(source) = manager.source(&link.spec.name) {
             source.metrics.report(&link.spec.name, page);
         }

@@ -43,9 +43,9 @@ pub(super) type StartOffsets = BTreeMap<TopicPartition, Option<Offset>>;
 /// One pass over the link's groups.
 pub(super) struct QueueCopier<'a> {
     /// The source.
-    pub(super) there: &'a Admin,
+    pub(super) source_admin: &'a Admin,
     /// This cluster.
-    pub(super) here: &'a Admin,
+    pub(super) target: &'a Admin,
     pub(super) source: &'a LinkSource,
     /// The link's partitions, sorted.
     pub(super) partitions: &'a [TopicPartition],
@@ -128,9 +128,10 @@ async fn sync_once(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
         linked_topics(&source.spec.name, &image).filter(|linked| linked.1.stopped.is_none());
     let mut partitions: Vec<_> = running.flat_map(|linked| partitions_of(linked.0)).collect();
     partitions.sort();
-    let there = &Admin::new(source.cluster.clone());
-    let here = &own_client(manager);
-    let copier = QueueCopier { there, here, source, partitions: &partitions, pass: Pass::Follow };
+    let source_admin = &Admin::new(source.cluster.clone());
+    let target = &own_client(manager);
+    let copier =
+        QueueCopier { source_admin, target, source, partitions: &partitions, pass: Pass::Follow };
     match copier.copy().await {
         Ok(failures) => {
             failures.iter().map(|reason| format!("cannot copy group {reason}")).collect()
@@ -142,13 +143,13 @@ async fn sync_once(manager: &LinkManager, source: &LinkSource) -> Vec<String> {
 impl QueueCopier<'_> {
     /// Makes the pass. Returns the groups that have failed, each with the reason.
     pub(super) async fn copy(&self) -> Result<Vec<String>, Error> {
-        let theirs = listed_groups(self.there, self.source).await?;
+        let theirs = listed_groups(self.source_admin, self.source).await?;
         let mut names = self.configured().await?;
         let is_copied = |group: &ListedGroup| group.is_share() || group.is_streams();
         if self.pass == Pass::Follow && names.is_empty() && !theirs.values().any(is_copied) {
             return Ok(Vec::new());
         }
-        let ours = listed_groups(self.here, self.source).await?;
+        let ours = listed_groups(self.target, self.source).await?;
         // Settings may precede their group, and decide where it starts.
         names.retain(|name| !theirs.contains_key(name) && !ours.contains_key(name));
         // No broker lists a group whose coordinator is down, so those that were copied before are
@@ -174,8 +175,8 @@ impl QueueCopier<'_> {
 
     /// Returns the link's groups that have settings, as far as the cluster tells.
     async fn configured(&self) -> Result<BTreeSet<String>, Error> {
-        let list = || self.there.config_resources(ConfigResourceKind::Group);
-        match self.there.cluster().retrying(list).await {
+        let list = || self.source_admin.config_resources(ConfigResourceKind::Group);
+        match self.source_admin.cluster().retrying(list).await {
             Err(Error::Unsupported { .. }) => Ok(BTreeSet::new()),
             Err(error) if error.kind() == Kind::Denied => Ok(BTreeSet::new()),
             names => Ok(names?.into_iter().filter(|name| self.source.groups.has(name)).collect()),
@@ -193,17 +194,17 @@ impl QueueCopier<'_> {
             return self.copy_settings(group).await?.check_complete();
         }
         let existing = match copy.filter(|group| group.is_share()) {
-            Some(_) => starts(self.here, group, self.partitions).await?,
+            Some(_) => starts(self.target, group, self.partitions).await?,
             None => StartOffsets::new(),
         };
         if original.is_none() && existing.is_empty() {
             return Ok(());
         }
-        let wanted = starts(self.there, group, self.partitions).await?;
+        let wanted = starts(self.source_admin, group, self.partitions).await?;
         let mut settings = CopiedSettings::default();
         // The link does not concern a group that only reads other topics.
         if !wanted.is_empty() {
-            if self.here.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
+            if self.target.cluster().any().await?.versions().level(SHARE_VERSION) == 0 {
                 return Err(GroupCopyError::Disabled);
             }
             settings = self.copy_settings(group).await?;
@@ -219,7 +220,7 @@ impl QueueCopier<'_> {
             let wanted = topics(&wanted);
             let stale: Vec<_> = existing.difference(&wanted).map(|topic| topic.as_str()).collect();
             if !stale.is_empty() {
-                let deleted = self.here.delete_share_offsets(group, &stale).await?;
+                let deleted = self.target.delete_share_offsets(group, &stale).await?;
                 deleted.into_iter().try_for_each(|(_, deleted)| deleted)?;
             }
         }
@@ -234,7 +235,7 @@ impl QueueCopier<'_> {
         settings: &[ConfigEntry],
     ) -> Result<(), Error> {
         let partitions = Vec::from_iter(wanted.keys().cloned());
-        let copied = ends(self.here, &partitions, Isolation::ReadUncommitted).await?;
+        let copied = ends(self.target, &partitions, Isolation::ReadUncommitted).await?;
         // Kafka does not store the offset that `latest` has chosen until a record is delivered. It
         // would be chosen again after the move, and skip the records that were written while the
         // members were stopped. So the copy gets the end of the log, once.
@@ -243,7 +244,7 @@ impl QueueCopier<'_> {
         });
         let idle = wanted.iter().filter(|(_, start)| is_latest && start.is_none());
         let idle = Vec::from_iter(idle.map(|(topic_partition, _)| topic_partition.clone()));
-        let latest = ends(self.there, &idle, Isolation::ReadUncommitted).await?;
+        let latest = ends(self.source_admin, &idle, Isolation::ReadUncommitted).await?;
         let changes = wanted.iter().filter_map(|(topic_partition, start)| {
             let end = copied.get(topic_partition).copied().unwrap_or(Offset::ZERO);
             let old = existing.get(topic_partition);
@@ -257,7 +258,7 @@ impl QueueCopier<'_> {
         if changes.is_empty() {
             return Ok(());
         }
-        self.here
+        self.target
             .alter_share_offsets(group, &changes)
             .await?
             .into_iter()
@@ -268,8 +269,8 @@ impl QueueCopier<'_> {
     /// it is.
     async fn copy_settings(&self, group: &str) -> Result<CopiedSettings, GroupCopyError> {
         let resource = Resource::Group(group.to_owned());
-        let wanted = settings(self.there, &resource).await?;
-        let existing = settings(self.here, &resource).await?;
+        let wanted = settings(self.source_admin, &resource).await?;
+        let existing = settings(self.target, &resource).await?;
         let mut changes = Vec::new();
         let own = |entry: &ConfigEntry| {
             entry.value.clone().filter(|_| entry.source == ConfigSource::Group)
@@ -286,13 +287,13 @@ impl QueueCopier<'_> {
         }
         let mut withheld = Vec::new();
         if changes.iter().any(|change| delegation(change).is_some())
-            && has_authorizer(self.here).await
+            && has_authorizer(self.target).await
         {
             withheld.extend(changes.iter().filter_map(delegation));
             changes.retain(|change| delegation(change).is_none());
         }
         if !changes.is_empty() {
-            self.here.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
+            self.target.alter_configs(&resource, &changes, self.pass == Pass::Check).await?;
         }
         Ok(CopiedSettings { entries: wanted, withheld })
     }

@@ -181,18 +181,18 @@ async fn group_names<'a>(
     manager: &LinkManager,
     source: &'a LinkSource,
 ) -> Result<ResourceNames<'a>, Error> {
-    let here = own_client(manager);
+    let target = own_client(manager);
     let image = manager.node.image();
     let names =
         |listed: Vec<ListedGroup>| BTreeSet::from_iter(listed.into_iter().map(|group| group.group));
     let theirs = names(Admin::new(source.cluster.clone()).list_groups().await?);
-    let ours = names(here.list_groups().await?);
+    let ours = names(target.list_groups().await?);
     let (mut inside, mut outside): (BTreeSet<_>, BTreeSet<_>) =
         theirs.union(&ours).cloned().partition(|name| source.groups.has(name));
     // A group that reads this cluster's own topics is not the link's, even if its name is selected.
     if image.links().state(&source.spec.name) == LinkState::Copying {
         for group in ours.difference(&theirs).filter(|name| source.groups.has(name)) {
-            let offsets = here.committed_offsets(group).await?;
+            let offsets = target.committed_offsets(group).await?;
             let mut topics =
                 offsets.keys().filter_map(|topic_partition| image.topic(&topic_partition.topic));
             if topics.any(|topic| image.links().topic(topic.id).is_none()) {

@@ -143,7 +143,7 @@ impl SourceMetadata {
 
     fn setting_differences(&self, link: &str, image: &Image) -> [Option<FailedPrecondition>; 2] {
         let is_running = |topic: &&SourceTopic| {
-            let linked = image.topic(&topic.name).and_then(|here| image.links().topic(here.id));
+            let linked = image.topic(&topic.name).and_then(|target| image.links().topic(target.id));
             linked.is_some_and(|linked| *linked.link == *link && linked.stopped.is_none())
         };
         let running = self.topics.iter().filter(is_running);

@@ -91,7 +91,7 @@ impl TopicCopier {
             let linked = topics.iter().filter(|topic| {
                 image
                     .topic(&topic.name)
-                    .and_then(|here| image.links().topic(here.id))
+                    .and_then(|target| image.links().topic(target.id))
                     .is_some_and(|one| one.stopped.is_none())
             });
             self.copied.extend(linked.cloned().map(|topic| (topic.name, topic.configs)));
@@ -198,13 +198,14 @@ pub(super) fn differing_keys(topic: &SourceTopic, image: &Image) -> Vec<String> 
     };
     let keys = theirs.keys().chain(ours.keys().filter(|key| !theirs.contains_key(*key)));
     let differing = keys.filter_map(|key| {
-        let here = ours.get(key);
-        let there = theirs.get(key);
+        let target = ours.get(key);
+        let source = theirs.get(key);
         let counts = ALWAYS_COPIED_KEYS.contains(&&**key)
-            || there.is_none_or(|value| is_copyable(key, value));
-        (here != there && counts && !is_local_key(key)).then(|| {
-            let [here, there] = [here, there].map(|value| value.map_or("not set", |text| &**text));
-            format!("{key} of {} ({here} here, {there} at the source)", topic.name)
+            || source.is_none_or(|value| is_copyable(key, value));
+        (target != source && counts && !is_local_key(key)).then(|| {
+            let [target, source] =
+                [target, source].map(|value| value.map_or("not set", |text| &**text));
+            format!("{key} of {} ({target} here, {source} at the source)", topic.name)
         })
     });
     differing.collect()

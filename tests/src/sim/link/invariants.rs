@@ -35,11 +35,11 @@ const INSPECTOR: u32 = 61;
 ///   whichever cluster has acknowledged it.
 /// - No committed offset is beyond the end of the log in the same cluster.
 pub(super) async fn watch(pair: &Pair) {
-    let mut sides = [&pair.source, &pair.here].map(|world| (world, Commits::default()));
+    let mut sides = [&pair.source, &pair.target].map(|world| (world, Commits::default()));
     for tick in 0_u32.. {
         sleep(TICK).await;
         let is_at_source = pair.state().is_none_or(|state| state.is_copy());
-        let origin = if is_at_source { &pair.source } else { &pair.here };
+        let origin = if is_at_source { &pair.source } else { &pair.target };
         origin.durability.adopt(&pair.guaranteed);
         if tick.is_multiple_of(TICKS_PER_OFFSET_CHECK) {
             for (world, commits) in sides.iter_mut() {
@@ -129,7 +129,7 @@ pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
 /// `events`. Reports a violation on timeout. The copy of the metrics topic may have stopped instead, but
 /// only if the source has lost records.
 pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
-    let Pair { source, here, .. } = pair;
+    let Pair { source, target, .. } = pair;
     let limit = Instant::now() + TIMEOUT;
     let metrics = || partitions_of(METRICS, METRICS_PARTITIONS);
     loop {
@@ -137,13 +137,13 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let has_lost = source.history.count(&Event::UnsyncedLost(source.name)) > 0
             || metrics().any(|topic_partition| source.durability.has_restarted(&topic_partition));
         if let Some(reason) = stopped.as_ref().filter(|_| !has_lost) {
-            here.record_violation(format!(
+            target.record_violation(format!(
                 "the copy of the metrics topic has stopped without a cause: {reason}"
             ));
         }
         let all: Vec<_> = events(EVENTS).chain(metrics().filter(|_| stopped.is_none())).collect();
         let theirs = logs(source, all.clone()).await;
-        let mut ours = logs(here, all).await;
+        let mut ours = logs(target, all).await;
         let differing = ours.iter().find_map(|(topic_partition, ours)| {
             let theirs = theirs.get(topic_partition)?;
             // The switched topic has received more records here.
@@ -155,10 +155,10 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
             Some((topic_partition, difference(&ours[..shared], theirs)?))
         });
         let links =
-            Admin::new(here.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
+            Admin::new(target.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
         match differing {
             Some((topic_partition, offset)) if Instant::now() >= limit => {
-                here.record_violation(format!(
+                target.record_violation(format!(
                     "the clusters differ at {topic_partition}@{offset}: {links:?}"
                 ));
                 return Logs::new();

@@ -83,15 +83,15 @@ impl Migration {
     /// Creates the topics at the source, and the link. Reports a violation and returns `None` if
     /// that fails.
     pub(super) async fn begin(pair: &Pair, plan: &Plan) -> Option<Self> {
-        let Pair { source, here, .. } = pair;
-        let admin = Admin::new(here.cluster(OPERATOR));
+        let Pair { source, target, .. } = pair;
+        let admin = Admin::new(target.cluster(OPERATOR));
         let brokers = source.shape.brokers().into_iter();
         let bootstrap: Vec<_> = brokers.map(|id| format!("{}:{PORT}", source.host(id))).collect();
         let spec = LinkSpec {
             name: LINK.into(),
             bootstrap: bootstrap.join(","),
             topics: moving(plan),
-            replication_factor: i16::try_from(here.shape.replicas()).ok(),
+            replication_factor: i16::try_from(target.shape.replicas()).ok(),
             ..LinkSpec::default()
         };
         let created: Result<(), Error> = async {
@@ -108,9 +108,9 @@ impl Migration {
         }
         .await;
         created
-            .map_err(|error| here.record_violation(format!("cannot create the link: {error}")))
+            .map_err(|error| target.record_violation(format!("cannot create the link: {error}")))
             .ok()?;
-        let rng = SmallRng::seed_from_u64(here.seed_of(8_000));
+        let rng = SmallRng::seed_from_u64(target.seed_of(8_000));
         Some(Self {
             pair: pair.clone(),
             plan: plan.clone(),
@@ -124,17 +124,17 @@ impl Migration {
     /// Moves the clients, and checks the result once `faults_ended` is notified. Returns the
     /// logs here, and the counts of the changes.
     pub(super) async fn run(mut self, faults_ended: &Notify) -> (Found, FaultCounts) {
-        let here = self.pair.here.clone();
+        let target = self.pair.target.clone();
         let until = Instant::now() + self.plan.length;
         // Dropping a set ends its tasks.
         let mut operator_tasks = JoinSet::new();
         let mut writers = JoinSet::new();
         let mut members = JoinSet::new();
         operator_tasks.spawn(elect_uncleanly(self.pair.source.clone()));
-        operator_tasks.spawn(elect_uncleanly(here.clone()));
+        operator_tasks.spawn(elect_uncleanly(target.clone()));
         writers.spawn(write(self.pair.source.clone(), writer(METRICS_WRITER, METRICS), until));
         let done = watch::Sender::new(false);
-        let mut reader = Reader::new(&here, READER, events(EVENTS), Isolation::ReadUncommitted);
+        let mut reader = Reader::new(&target, READER, events(EVENTS), Isolation::ReadUncommitted);
         let moving = self.move_clients(&mut writers, &mut members, &done);
         let reading = reader.read_for(until.saturating_duration_since(Instant::now()));
         Box::pin(join(reading, moving)).await;
@@ -142,28 +142,29 @@ impl Migration {
         faults_ended.notified().await;
         sleep(Duration::from_secs(1)).await;
         self.stopped.send_replace(true);
-        finish(&here, "a writer", &mut writers).await;
+        finish(&target, "a writer", &mut writers).await;
         let written = Box::pin(invariants::converge(&self.pair, &mut self.counts)).await;
         let mut found = Found { written, ..Found::default() };
         let last = last_records(&found.written);
         if !reader.read_to(&last, TIMEOUT).await {
-            here.record_violation("a reader does not reach the ends of the logs");
+            target.record_violation("a reader does not reach the ends of the logs");
         }
         let copiers = (self.plan.copiers > 0).then_some(COPIERS);
         for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
             if timeout(TIMEOUT, drained(&self.admin, group, &last)).await.is_err() {
-                here.record_violation(format!(
+                target.record_violation(format!(
                     "group {group} does not commit the ends of the logs"
                 ));
             }
         }
         if self.plan.copiers > 0 {
             let copies = events(COPIES).collect();
-            let copies = Box::pin(read(&here, &self.admin, copies, Isolation::ReadCommitted)).await;
+            let copies =
+                Box::pin(read(&target, &self.admin, copies, Isolation::ReadCommitted)).await;
             found.copied = copies.unwrap_or_default();
         }
         done.send_replace(true);
-        finish(&here, "a member", &mut members).await;
+        finish(&target, "a member", &mut members).await;
         Box::pin(self.write_after_switch()).await;
         (found, self.counts)
     }
@@ -176,7 +177,7 @@ impl Migration {
         done: &watch::Sender<bool>,
     ) {
         let source = self.pair.for_clients(&self.pair.source);
-        let here = self.pair.for_clients(&self.pair.here);
+        let target = self.pair.for_clients(&self.pair.target);
         let mut old_clients = JoinSet::new();
         let are_stopped = watch::Sender::new(false);
         for one in OLD_WRITERS {
@@ -192,15 +193,15 @@ impl Migration {
             self.counts.insert("writer before a switch", 1);
         }
         are_stopped.send_replace(true);
-        finish(&here, "a client of the source", &mut old_clients).await;
+        finish(&target, "a client of the source", &mut old_clients).await;
 
         self.switch().await;
         for one in NEW_WRITERS {
             let stopped = self.stopped.subscribe();
             let runs = move || !*stopped.borrow();
-            writers.spawn(write_while(here.clone(), writer(one, EVENTS), runs));
+            writers.spawn(write_while(target.clone(), writer(one, EVENTS), runs));
         }
-        self.begin_members(&here, 2..4, members, done);
+        self.begin_members(&target, 2..4, members, done);
         // The faults may have ended by now, and the clients still need some time to work.
         sleep(Duration::from_secs(3)).await;
     }
@@ -246,7 +247,7 @@ impl Migration {
         while self.pair.state() != Some(LinkState::Switched) {
             let Err(error) = self.change(LinkAction::Switch).await else { break };
             if Instant::now() >= limit {
-                return self.pair.here.record_violation(format!("cannot switch: {error}"));
+                return self.pair.target.record_violation(format!("cannot switch: {error}"));
             }
             sleep(Duration::from_secs(1)).await;
         }
@@ -259,14 +260,14 @@ impl Migration {
     /// Requests a change. The error has the failed checks.
     async fn change(&mut self, action: LinkAction) -> Result<(), String> {
         let change = LinkChange { link: LINK.into(), action, ..LinkChange::default() };
-        self.pair.here.log_event(Event::Note(format!("the operator requests: {action}")));
+        self.pair.target.log_event(Event::Note(format!("the operator requests: {action}")));
         let checks = Box::pin(self.admin.change_link(change)).await;
         let outcome = checks.map_err(|error| error.to_string()).and_then(|checks| {
             let failed = checks.into_iter().filter(|check| !check.passed);
             let failed: Vec<String> = failed.map(|check| check.text).collect();
             if failed.is_empty() { Ok(()) } else { Err(failed.join(" ")) }
         });
-        self.pair.here.log_event(Event::Note(format!("{action}: {outcome:?}")));
+        self.pair.target.log_event(Event::Note(format!("{action}: {outcome:?}")));
         if outcome.is_err() {
             *self.counts.entry("failed change").or_default() += 1;
         }
@@ -286,7 +287,9 @@ impl Migration {
                 _ => break,
             }
         }
-        self.pair.here.record_violation(format!("{action} does not report a writer at the source"));
+        self.pair
+            .target
+            .record_violation(format!("{action} does not report a writer at the source"));
     }
 
     /// Lets a client write to the source after the switch. The link must then refuse to finish.

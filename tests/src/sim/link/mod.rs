@@ -33,7 +33,7 @@ use super::world::World;
 #[derive(Clone, Debug)]
 struct Pair {
     source: World,
-    here: World,
+    target: World,
     /// The acknowledged records of the moving clients. The cluster in which new records originate
     /// must have all of them on its disks.
     guaranteed: Durability,
@@ -47,7 +47,7 @@ impl Pair {
 
     /// Returns the link's state of a topic, or `None` if the topic has not been copied yet.
     fn linked(&self, topic: &str) -> Option<LinkedTopic> {
-        let image = self.here.metadata.image();
+        let image = self.target.metadata.image();
         image.links().topic(image.topic(topic)?.id).cloned()
     }
 
@@ -59,10 +59,10 @@ impl Pair {
 /// Runs the simulation of a link for a seed.
 pub(super) async fn simulate(seed: u64) -> Outcome {
     let plans = Plan::of_link(seed);
-    let here = World::new(seed, plans[1].shape.clone());
-    let source = here.beside("source", plans[0].shape.clone());
-    let pair = Pair { source, here, guaranteed: Durability::new() };
-    for (world, plan) in [&pair.source, &pair.here].into_iter().zip(&plans) {
+    let target = World::new(seed, plans[1].shape.clone());
+    let source = target.beside("source", plans[0].shape.clone());
+    let pair = Pair { source, target, guaranteed: Durability::new() };
+    for (world, plan) in [&pair.source, &pair.target].into_iter().zip(&plans) {
         let settings = plan.settings.join(" ");
         world.log_event(Event::Note(format!("{} is {:?} with {settings}", world.name, plan.shape)));
     }
@@ -71,12 +71,12 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
     tokio::select! {
         biased;
         () = pair.source.durability.watch(&pair.source) => {}
-        () = pair.here.durability.watch(&pair.here) => {}
+        () = pair.target.durability.watch(&pair.target) => {}
         () = invariants::watch(&pair) => {}
         () = Box::pin(run_to_the_end(&pair, &plans, &mut fault_counts, &mut found)) => {}
     }
 
-    let events = pair.here.history.events();
+    let events = pair.target.history.events();
     let evidence = Evidence {
         guarantees: migration::guarantees(),
         events: &events,
@@ -100,14 +100,14 @@ async fn run_to_the_end(
     found: &mut Found,
 ) {
     let mut old = Fleet::new(&pair.source, &plans[0].settings);
-    let mut new = Fleet::new(&pair.here, &plans[1].settings);
+    let mut new = Fleet::new(&pair.target, &plans[1].settings);
     if Box::pin(join(old.start(), new.start())).await == (true, true)
         && let Some(migration) = Box::pin(Migration::begin(pair, &plans[1])).await
     {
         let faults_ended = Notify::new();
         let faults = async {
             let at_source = Box::pin(inject_faults(&pair.source, &mut old, &plans[0]));
-            let at_here = Box::pin(inject_faults(&pair.here, &mut new, &plans[1]));
+            let at_here = Box::pin(inject_faults(&pair.target, &mut new, &plans[1]));
             let (at_source, at_here) = join(at_source, at_here).await;
             let totals: [(_, u32); 2] = [
                 ("fault at the source", at_source.values().sum()),
@@ -123,7 +123,7 @@ async fn run_to_the_end(
         let ended = tokio::select! {
             biased;
             ended = Box::pin(migration.run(&faults_ended)) => ended,
-            () = faults => return pair.here.record_violation("the run does not end"),
+            () = faults => return pair.target.record_violation("the run does not end"),
         };
         *found = ended.0;
         fault_counts.extend(ended.1);

@@ -28,7 +28,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a switch does not hand over the group offsets",
         by: By::Careless,
         file: "broker/server/src/link/change/offset_transfer.rs",
-        place: "ends(&self.here, «&partitions», Isolation::ReadUncommitted)",
+        place: "ends(&self.target, «&partitions», Isolation::ReadUncommitted)",
         wrong: "&partitions[..0]",
     },
     Mutation {

@@ -24,8 +24,8 @@ fn spec(source: &Sapwood) -> LinkSpec {
     LinkSpec { name: "old".into(), bootstrap: source.address().to_string(), ..LinkSpec::default() }
 }
 
-async fn link(here: &TestClient, source: &Sapwood) {
-    here.admin().create_link(spec(source)).await.expect("the link is created");
+async fn link(target: &TestClient, source: &Sapwood) {
+    target.admin().create_link(spec(source)).await.expect("the link is created");
 }
 
 async fn write(client: &TestClient, topic: &TopicName, count: usize) {
@@ -80,24 +80,24 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
     let old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     write(&source, &topic, 10).await;
     source.create(NewTopic::new("__zookeeper").partitions(1)).await.expect("an internal topic");
     let before = BTreeMap::from([(partition(&topic, 0), Some(Offset(4)))]);
     source.admin().delete_records(&before).await.expect("the records are deleted");
-    link(&here, &old).await;
-    await_offset_bounds(&here, &topic, (4, 10)).await;
-    assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
+    link(&target, &old).await;
+    await_offset_bounds(&target, &topic, (4, 10)).await;
+    assert_eq!(content(&target, &topic).await, content(&source, &topic).await);
     let theirs = source.cluster().refresh(TopicSelection::All).await.expect("metadata");
-    let ours = here.cluster().refresh(TopicSelection::All).await.expect("metadata");
+    let ours = target.cluster().refresh(TopicSelection::All).await.expect("metadata");
     assert!(ours.topics.keys().eq([&topic]), "internal topics are not copied");
     let theirs = &theirs.topics[&topic];
     let ours = &ours.topics[&topic];
     assert_eq!(ours.id, theirs.id);
     assert!(ours.partitions[0].leader_epoch > theirs.partitions[0].leader_epoch);
 
-    let producer = here.producer(ProducerOptions::default()).expect("a producer");
+    let producer = target.producer(ProducerOptions::default()).expect("a producer");
     let refused =
         producer.write(Record::new(topic.clone(), "x")).await.expect_err("the topic is a copy");
     assert_eq!(refused.code(), Some(ErrorCode::PolicyViolation));
@@ -109,10 +109,10 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
         force: true,
         ..LinkChange::default()
     };
-    here.admin().change_link(finish).await.expect("the link ends");
-    let written = here.write([Record::new(topic.clone(), "x")]).await;
+    target.admin().change_link(finish).await.expect("the link ends");
+    let written = target.write([Record::new(topic.clone(), "x")]).await;
     written.expect("a local producer is not mistaken for one of the source's");
-    await_offset_bounds(&here, &topic, (4, 11)).await;
+    await_offset_bounds(&target, &topic, (4, 11)).await;
 }
 
 #[tokio::test]
@@ -121,7 +121,7 @@ async fn group_offsets_follow_the_source() {
     let old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     write(&source, &topic, 10).await;
     let topic_partition = partition(&topic, 0);
@@ -130,9 +130,9 @@ async fn group_offsets_follow_the_source() {
             Committed::from([(topic_partition.clone(), CommittedOffset::at(Offset(offset)))]);
         source.admin().commit_offsets(group, &offsets).await.expect("the offset is committed");
     }
-    link(&here, &old).await;
+    link(&target, &old).await;
     let committed = async |group: &str| {
-        let offsets = here.admin().committed_offsets(group).await.unwrap_or_default();
+        let offsets = target.admin().committed_offsets(group).await.unwrap_or_default();
         offsets.get(&topic_partition).cloned().flatten().map(|committed| committed.offset.get())
     };
     let is_copied = async || committed("behind").await == Some(7);
@@ -149,26 +149,26 @@ async fn a_replicated_copy_survives_restarts_and_stops_when_its_source_is_recrea
     let mut old = Sapwood::start().expect("a source");
     let mut new = Cluster::start(3).expect("three brokers");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.brokers[0].address());
+    let target = TestClient::to(new.brokers[0].address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let replicated = LinkSpec { replication_factor: Some(3), ..spec(&old) };
-    here.admin().create_link(replicated).await.expect("the link is created");
+    target.admin().create_link(replicated).await.expect("the link is created");
     for (iteration, end) in [10, 20, 30].into_iter().enumerate() {
         new.brokers[iteration].kill();
         old.stop().expect("a clean shutdown");
         old.restart().expect("the source restarts");
         write(&source, &topic, 10).await;
         new.brokers[iteration].restart().expect("the broker restarts");
-        await_offset_bounds(&here, &topic, (0, end)).await;
+        await_offset_bounds(&target, &topic, (0, end)).await;
     }
-    let copied = content(&here, &topic).await;
+    let copied = content(&target, &topic).await;
     assert_eq!(copied, content(&source, &topic).await);
 
     source.admin().delete_topics(std::slice::from_ref(&topic)).await.expect("the topic is deleted");
     source.create(NewTopic::new("orders").partitions(1)).await.expect("another topic");
     write(&TestClient::to(old.address()), &topic, 40).await;
-    await_stop(&here).await;
-    assert_eq!(content(&here, &topic).await, copied);
+    await_stop(&target).await;
+    assert_eq!(content(&target, &topic).await, copied);
 }
 
 #[tokio::test]
@@ -177,36 +177,40 @@ async fn an_update_changes_the_rate_and_the_topics_of_a_link() {
     let old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let large = || [Record::new(topic.clone(), vec![0_u8; 10_000])];
     for _ in 0..3 {
         source.write(large()).await.expect("a batch is written");
     }
-    let update = async |spec: LinkSpec| here.admin().update_link(spec).await.expect("an update");
+    let update = async |spec: LinkSpec| target.admin().update_link(spec).await.expect("an update");
     let throttled = LinkSpec { bytes_per_second_max: Some(1), ..spec(&old) };
-    here.admin().create_link(throttled).await.expect("the link is created");
-    await_offset_bounds(&here, &topic, (0, 1)).await;
+    target.admin().create_link(throttled).await.expect("the link is created");
+    await_offset_bounds(&target, &topic, (0, 1)).await;
     source.write(large()).await.expect("a batch is written");
-    assert_eq!(content(&here, &topic).await.len(), 1, "the first batch has used the rate of hours");
+    assert_eq!(
+        content(&target, &topic).await.len(),
+        1,
+        "the first batch has used the rate of hours"
+    );
     update(spec(&old)).await;
-    await_offset_bounds(&here, &topic, (0, 4)).await;
+    await_offset_bounds(&target, &topic, (0, 4)).await;
 
     let without = LinkSpec { exclude_topics: vec!["orders".into()], ..spec(&old) };
     update(without.clone()).await;
-    await_stop(&here).await;
+    await_stop(&target).await;
     write(&source, &topic, 1).await;
     update(spec(&old)).await;
-    await_offset_bounds(&here, &topic, (0, 5)).await;
+    await_offset_bounds(&target, &topic, (0, 5)).await;
 
     update(without).await;
-    await_stop(&here).await;
-    let deleted = here.admin().delete_topics(std::slice::from_ref(&topic)).await;
+    await_stop(&target).await;
+    let deleted = target.admin().delete_topics(std::slice::from_ref(&topic)).await;
     assert!(deleted.expect("a response").iter().all(|(_, outcome)| outcome.is_ok()));
     write(&source, &topic, 1).await;
     update(spec(&old)).await;
-    await_offset_bounds(&here, &topic, (0, 6)).await;
-    assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
+    await_offset_bounds(&target, &topic, (0, 6)).await;
+    assert_eq!(content(&target, &topic).await, content(&source, &topic).await);
 }
 
 /// Regression test: a broker kept using its block of producer ids from before the link, once the
@@ -217,18 +221,18 @@ async fn a_new_producer_is_not_mistaken_for_one_in_a_copied_log() {
     let old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
-    let local = here.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
-    write(&here, &local, 1).await;
+    let target = TestClient::to(new.address());
+    let local = target.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
+    write(&target, &local, 1).await;
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     for _ in 0..2 {
         write(&source, &topic, 1).await;
     }
-    link(&here, &old).await;
-    await_offset_bounds(&here, &topic, (0, 2)).await;
+    link(&target, &old).await;
+    await_offset_bounds(&target, &topic, (0, 2)).await;
     run_sapwood(&new.address().to_string(), "link finish old --force --yes").expect("the end");
-    write(&here, &topic, 1).await;
-    await_offset_bounds(&here, &topic, (0, 3)).await;
+    write(&target, &topic, 1).await;
+    await_offset_bounds(&target, &topic, (0, 3)).await;
 }
 
 #[tokio::test]
@@ -242,7 +246,7 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
     let old = old.expect("a source");
     let mut new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let compacted = NewTopic::new("orders").partitions(1).config("cleanup.policy", "compact");
     let topic = source.create(compacted.config("segment.ms", "100")).await.expect("a topic");
     let record = |key: &'static str| Record::new(topic.clone(), "value").key(key);
@@ -260,14 +264,14 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
     aborted.abort_transaction().await.expect("the transaction is aborted");
     await_offset_bounds(&source, &topic, (0, 15)).await;
 
-    link(&here, &old).await;
-    await_offset_bounds(&here, &topic, (0, 15)).await;
+    link(&target, &old).await;
+    await_offset_bounds(&target, &topic, (0, 15)).await;
     new.kill();
     new.restart().expect("the broker restarts");
     source.write([record("h")]).await.expect("a record is written");
-    await_offset_bounds(&here, &topic, (0, 16)).await;
-    assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
-    let committed = here.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
+    await_offset_bounds(&target, &topic, (0, 16)).await;
+    assert_eq!(content(&target, &topic).await, content(&source, &topic).await);
+    let committed = target.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
     let offsets: Vec<i64> = committed.into_values().flatten().map(|one| one.offset.get()).collect();
     assert_eq!(offsets, [0, 2, 5, 9, 10, 11, 12, 15]);
 }
@@ -282,16 +286,16 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     });
     let mut new = new.expect("three brokers");
     let source = TestClient::to(old.brokers[2].address());
-    let here = TestClient::to(new.brokers[0].address());
+    let target = TestClient::to(new.brokers[0].address());
     let create = "topic create orders --replica-assignment 1:2 -c min.insync.replicas=1";
     run_sapwood(&old.bootstrap(), create).expect("a topic");
     let topic = TopicName::new("orders").expect("a valid topic name");
     let replicated = LinkSpec { replication_factor: Some(3), ..spec(&old.brokers[2]) };
-    here.admin().create_link(replicated).await.expect("the link is created");
+    target.admin().create_link(replicated).await.expect("the link is created");
     write(&source, &topic, 10).await;
     old.brokers[1].kill();
     write(&source, &topic, 5).await;
-    await_offset_bounds(&here, &topic, (0, 15)).await;
+    await_offset_bounds(&target, &topic, (0, 15)).await;
 
     old.brokers[0].kill();
     old.brokers[1].restart().expect("the broker restarts");
@@ -299,10 +303,10 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     wait::until_async("the loss of the leader", LIMIT, has_no_leader).await.expect("in time");
     succeeds_in_time(&old, &["topic", "elect", "orders", "--unclean", "--yes"]);
     write(&source, &topic, 8).await;
-    await_offset_bounds(&here, &topic, (0, 18)).await;
+    await_offset_bounds(&target, &topic, (0, 18)).await;
     let expected = content(&source, &topic).await;
-    assert_eq!(content(&here, &topic).await, expected);
-    assert!(has_event(&here, "truncated orders-0 from offset 15 to 10").await);
+    assert_eq!(content(&target, &topic).await, expected);
+    assert!(has_event(&target, "truncated orders-0 from offset 15 to 10").await);
     let truncated = pages.iter().map(|http| {
         let page = Samples::of(*http).expect("the metrics");
         page.get("sapwood_link_truncated_records_total{link=\"old\"}").expect("the counter")
@@ -311,10 +315,10 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
 
     let first = leader(&new.brokers[0], &topic).await.expect("the copy has a leader");
     new.brokers[first - 1].kill();
-    let here = TestClient::to(new.brokers[first % 3].address());
+    let target = TestClient::to(new.brokers[first % 3].address());
     write(&source, &topic, 1).await;
-    await_offset_bounds(&here, &topic, (0, 19)).await;
-    assert_eq!(content(&here, &topic).await[..18], expected);
+    await_offset_bounds(&target, &topic, (0, 19)).await;
+    assert_eq!(content(&target, &topic).await[..18], expected);
 }
 
 /// Regression: both commands ignored a transaction for the first quarter of an hour.
@@ -323,12 +327,12 @@ async fn a_transaction_that_hangs_after_the_loss_of_the_source_is_found_at_once(
     let mut old = Sapwood::start().expect("a source");
     let new = Sapwood::start().expect("a broker");
     let source = TestClient::to(old.address());
-    let here = TestClient::to(new.address());
+    let target = TestClient::to(new.address());
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
     let _open =
         source.leave_open("t", Record::new(topic.clone(), "x")).await.expect("a transaction");
-    link(&here, &old).await;
-    await_offset_bounds(&here, &topic, (0, 1)).await;
+    link(&target, &old).await;
+    await_offset_bounds(&target, &topic, (0, 1)).await;
     let run = |broker: &Sapwood, words: &str| {
         let address = broker.address().to_string();
         let line = Vec::from_iter(words.split(' ').chain(["-b", &address]));
@@ -348,7 +352,7 @@ async fn a_transaction_that_hangs_after_the_loss_of_the_source_is_found_at_once(
     assert_eq!(reports(&new), [true; 2]);
     run(&new, &format!("{abort} -y"));
     assert_eq!(reports(&new), [false; 2]);
-    write(&here, &topic, 1).await;
-    let read = here.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
+    write(&target, &topic, 1).await;
+    let read = target.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
     assert!(read.into_values().flatten().map(|record| record.offset).eq([Offset(2)]));
 }

@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 /// Two clusters, and a link that copies a topic with one partition.
 struct Linked {
     source: TestClient,
-    here: TestClient,
+    target: TestClient,
     topic: TopicName,
     /// The source, unless it is Apache Kafka, and the broker with the link.
     brokers: Vec<Sapwood>,
@@ -42,12 +42,12 @@ impl Linked {
 
     async fn between([old, new]: [SocketAddr; 2], brokers: Vec<Sapwood>) -> Self {
         let source = TestClient::to(old);
-        let here = TestClient::to(new);
+        let target = TestClient::to(new);
         let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
         let bootstrap = old.to_string();
         let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
-        here.admin().create_link(spec).await.expect("the link is created");
-        let linked = Self { source, here, topic, brokers };
+        target.admin().create_link(spec).await.expect("the link is created");
+        let linked = Self { source, target, topic, brokers };
         linked.await_ends(0).await;
         linked
     }
@@ -55,7 +55,7 @@ impl Linked {
     /// Returns the failed checks of a change.
     async fn try_change(&self, action: LinkAction, dry_run: bool) -> Vec<LinkCheck> {
         let change = LinkChange { link: "old".into(), action, dry_run, ..LinkChange::default() };
-        let checks = self.here.admin().change_link(change).await.expect("the change is valid");
+        let checks = self.target.admin().change_link(change).await.expect("the change is valid");
         checks.into_iter().filter(|check| !check.passed).collect()
     }
 
@@ -76,7 +76,7 @@ impl Linked {
     }
 
     async fn state(&self) -> LinkState {
-        self.here.admin().describe_links(Some("old")).await.expect("the link")[0].state
+        self.target.admin().describe_links(Some("old")).await.expect("the link")[0].state
     }
 
     fn record(&self, number: i64) -> Record {
@@ -86,7 +86,7 @@ impl Linked {
     /// Waits until both logs end at this offset.
     async fn await_ends(&self, end: i64) {
         let topic_partition = partition(&self.topic, 0);
-        for client in [&self.source, &self.here] {
+        for client in [&self.source, &self.target] {
             let has_all = async || {
                 client.offset_bounds(&topic_partition).await.is_ok_and(|found| found.1 == end)
             };
@@ -96,7 +96,7 @@ impl Linked {
 
     /// Returns the values of the committed records here.
     async fn values(&self) -> Vec<i64> {
-        let read = self.here.read_as(&self.topic, 1, Isolation::ReadCommitted).await;
+        let read = self.target.read_as(&self.topic, 1, Isolation::ReadCommitted).await;
         let records = read.expect("records").into_values().flatten();
         let values = records.map(|record| record.value.expect("a value"));
         values.map(|value| String::from_utf8_lossy(&value).parse().expect("a number")).collect()
@@ -112,7 +112,7 @@ impl Linked {
     }
 
     async fn committed_here(&self) -> Option<CommittedOffset> {
-        let mut offsets = self.here.admin().committed_offsets("readers").await.expect("offsets");
+        let mut offsets = self.target.admin().committed_offsets("readers").await.expect("offsets");
         offsets.remove(&partition(&self.topic, 0)).flatten()
     }
 }
@@ -137,7 +137,7 @@ async fn a_switch_waits_for_the_clients_and_moves_records_offsets_and_transactio
 
     link.change(LinkAction::Switch).await;
     assert_eq!(link.committed_here().await, Some(committed));
-    let restarted = link.here.leave_open("t", link.record(1)).await.expect("a transaction");
+    let restarted = link.target.leave_open("t", link.record(1)).await.expect("a transaction");
     restarted.commit_transaction().await.expect("a commit");
     let has_all = async || link.values().await == [0, 1];
     wait::until_async("the last marker", LIMIT, has_all).await.expect("each record is there once");
@@ -177,7 +177,7 @@ async fn a_producer_at_the_source_prevents_the_switch_even_if_it_pauses() {
 async fn a_group_with_members_here_prevents_the_switch_until_it_can_take_its_offsets() {
     let link = Linked::start().await;
     link.source.write([link.record(0), link.record(1)]).await.expect("records");
-    link.here.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
+    link.target.create(NewTopic::new("local").partitions(1)).await.expect("a topic");
     let dir = tempfile::tempdir().expect("a directory");
     let mut consume = Command::new(binary().expect("the binary"));
     consume.args(["topic", "consume", "local", "-g", "readers", "-b"]);
@@ -185,7 +185,7 @@ async fn a_group_with_members_here_prevents_the_switch_until_it_can_take_its_off
     let member = Child::start("a member", &mut consume, &dir.path().join("log"));
     let mut member = member.expect("it starts");
     let has_joined = async || {
-        let group = link.here.admin().describe_any_group("readers").await;
+        let group = link.target.admin().describe_any_group("readers").await;
         group.is_ok_and(|group| group.state == "Stable")
     };
     wait::until_async("the member", LIMIT, has_joined).await.expect("in time");
@@ -236,7 +236,7 @@ async fn a_copy_is_compacted_from_the_switch_on_and_its_link_can_still_finish() 
     link.source.write([link.record(0).key("same")]).await.expect("a record");
     link.change(LinkAction::Switch).await;
     let is_compacted = async || {
-        link.here.write([link.record(1).key("same")]).await.expect("a record");
+        link.target.write([link.record(1).key("same")]).await.expect("a record");
         !link.values().await.contains(&0)
     };
     wait::until_async("compaction", LIMIT, is_compacted).await.expect("in time");

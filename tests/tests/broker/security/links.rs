@@ -113,50 +113,50 @@ fn describing_links_needs_one_permission_and_changing_them_needs_two() {
 #[test]
 fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
     let (_source, flags) = secured_source();
-    let here = Sapwood::start_in(vec![("SAPWOOD_LOG", "trace".into())], |properties| {
+    let target = Sapwood::start_in(vec![("SAPWOOD_LOG", "trace".into())], |properties| {
         properties.set("password.encoder.secret", "a long random text").set(WIDER, "true");
     });
-    let mut here = here.expect("a broker");
+    let mut target = target.expect("a broker");
     // Regression test: the client ignores this key, and its value was shown under the name `ssl.`.
     let ignored = format!("sasl.oauthbearer.assertion.private.key.passphrase={PASSWORD}");
-    run(&here, &format!("link create old {flags} --source-setting {ignored}"));
-    await_text(&here, "link list -o json", "\"lag\": 0");
-    let described = run(&here, "link describe old -o json");
+    run(&target, &format!("link create old {flags} --source-setting {ignored}"));
+    await_text(&target, "link list -o json", "\"lag\": 0");
+    let described = run(&target, "link describe old -o json");
     assert!(described.contains("sasl.password=[hidden]"), "{described}");
     assert!(!described.contains(PASSWORD), "{described}");
-    here.stop().expect("a clean shutdown");
-    assert_no_file_has(here.properties().dir(), PASSWORD);
+    target.stop().expect("a clean shutdown");
+    assert_no_file_has(target.properties().dir(), PASSWORD);
 }
 
 #[test]
 #[ignore = "slow: restarts the broker with other keys"]
 fn a_link_with_secrets_needs_the_key_that_encrypted_them() {
     let (source, flags) = secured_source();
-    let here = Sapwood::start_with(|properties| {
+    let target = Sapwood::start_with(|properties| {
         properties.set(WIDER, "true");
     });
-    let mut here = here.expect("a broker");
-    let refused = run_sapwood(&here.address().to_string(), &format!("link create old {flags}"));
+    let mut target = target.expect("a broker");
+    let refused = run_sapwood(&target.address().to_string(), &format!("link create old {flags}"));
     let refused = refused.expect_err("there is no key").to_string();
     assert!(refused.contains("password.encoder.secret is not set"), "{refused}");
-    let restart_with = |here: &mut Sapwood, secret: &str| {
-        here.stop().expect("a clean shutdown");
-        here.configure(|properties| {
+    let restart_with = |target: &mut Sapwood, secret: &str| {
+        target.stop().expect("a clean shutdown");
+        target.configure(|properties| {
             properties.set("password.encoder.secret", secret);
         });
-        here.restart().expect("the broker restarts");
+        target.restart().expect("the broker restarts");
     };
-    restart_with(&mut here, "k");
-    let refused = run_sapwood(&here.address().to_string(), &format!("link create old {flags}"));
+    restart_with(&mut target, "k");
+    let refused = run_sapwood(&target.address().to_string(), &format!("link create old {flags}"));
     assert!(refused.expect_err("the key is weak").to_string().contains("is too short"));
-    restart_with(&mut here, "the first long secret");
-    run(&here, &format!("link create old {flags}"));
-    restart_with(&mut here, "the second long secret");
-    await_text(&here, "link describe old -o json", "cannot decrypt sasl.password");
-    run(&here, &format!("link update old {flags}"));
-    restart_with(&mut here, "the second long secret");
+    restart_with(&mut target, "the first long secret");
+    run(&target, &format!("link create old {flags}"));
+    restart_with(&mut target, "the second long secret");
+    await_text(&target, "link describe old -o json", "cannot decrypt sasl.password");
+    run(&target, &format!("link update old {flags}"));
+    restart_with(&mut target, "the second long secret");
     write_numbers(&source.address().to_string(), "orders", 777..778).expect("a record");
-    await_text(&here, "topic consume orders -o start -e -q", "777");
+    await_text(&target, "topic consume orders -o start -e -q", "777");
 }
 
 #[test]
@@ -165,9 +165,9 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
     let (source, flags) = secured_source();
     run(&source, "acl create --allow ada --topic orders --operation describe,describe-configs");
     run(&source, "quota set --user ada --produce 10MiB");
-    let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
-    run(&here, "acl create --allow local --topic orders --operation describe");
-    run(&here, &format!("link create old {flags}"));
+    let target = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    run(&target, "acl create --allow local --topic orders --operation describe");
+    run(&target, &format!("link create old {flags}"));
     // The credential in the example of RFC 7677.
     let bytes = |text: &str| Bytes::from(STANDARD.decode(text).expect("Base64"));
     let import = ImportUsers {
@@ -180,28 +180,28 @@ fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
             server_key: bytes("wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
         }],
     };
-    assert_eq!(RawClient::connect(here.address()).call(0, &import).error_code, 0);
-    await_text(&here, "topic list", "orders");
-    let ada = login(here.properties().scram_address(), "SCRAM-SHA-256", "ada", "pencil");
+    assert_eq!(RawClient::connect(target.address()).call(0, &import).error_code, 0);
+    await_text(&target, "topic list", "orders");
+    let ada = login(target.properties().scram_address(), "SCRAM-SHA-256", "ada", "pencil");
     let describe = || with(&ada, &["topic", "describe", "orders"]).code;
     assert_eq!(describe(), Some(0));
-    assert_eq!(run(&here, "quota list"), run(&source, "quota list"));
+    assert_eq!(run(&target, "quota list"), run(&source, "quota list"));
 
-    run(&here, "acl delete --user link -y");
+    run(&target, "acl delete --user link -y");
     run(&source, "acl delete --user ada -y");
     run(&source, "quota unset --user ada");
-    await_output(&here, "acl list", |acls| {
+    await_output(&target, "acl list", |acls| {
         acls.contains("User:link") && !acls.contains("User:ada")
     });
-    await_output(&here, "quota list", |quotas| !quotas.contains("ada"));
+    await_output(&target, "quota list", |quotas| !quotas.contains("ada"));
     assert_eq!(describe(), Some(4));
-    assert!(run(&here, "acl list").contains("User:local"), "a link removes only its own entries");
-    await_text(&here, "link describe old -o json", "reverted a change to the ACL of User:link");
+    assert!(run(&target, "acl list").contains("User:local"), "a link removes only its own entries");
+    await_text(&target, "link describe old -o json", "reverted a change to the ACL of User:link");
 }
 
 #[test]
 fn a_link_requests_tokens_only_from_the_configured_urls() {
-    let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let target = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
     let server = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     server.set_nonblocking(true).expect("a socket option");
     let url = format!("http://{}/token", server.local_addr().expect("an address"));
@@ -213,9 +213,10 @@ fn a_link_requests_tokens_only_from_the_configured_urls() {
         &format!("sasl.oauthbearer.token.endpoint.url={url}"),
     ];
     let flags = settings.map(|one| format!("--source-setting {one}")).join(" ");
-    let create = format!("link create old --source {} {flags}", here.properties().scram_address());
+    let create =
+        format!("link create old --source {} {flags}", target.properties().scram_address());
     let refused =
-        run_sapwood(&here.address().to_string(), &create).expect_err("the URL is not listed");
+        run_sapwood(&target.address().to_string(), &create).expect_err("the URL is not listed");
     assert!(server.accept().is_err(), "the broker has sent a request to the URL");
     assert!(refused.to_string().contains("link.oauthbearer.allowed.urls"), "{refused}");
 }
@@ -226,8 +227,8 @@ fn copied_wildcards_do_not_open_local_resources() {
     let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
     let first = start();
     let second = start();
-    let here = start();
-    let link = |here: &Sapwood, name: &str, source: &Sapwood| {
+    let target = start();
+    let link = |target: &Sapwood, name: &str, source: &Sapwood| {
         run(source, &format!("topic create {name}"));
         run(
             source,
@@ -235,13 +236,13 @@ fn copied_wildcards_do_not_open_local_resources() {
                 "acl create --allow {name} --operation all --topic {name} --group * --transactional-id *"
             ),
         );
-        run(here, &format!("link create {name} --source {} --topic {name}", source.address()));
-        await_text(here, "acl list", &format!("User:{name}"));
-        let acls = run(here, &format!("acl list --user {name} -o csv --no-headers"));
+        run(target, &format!("link create {name} --source {} --topic {name}", source.address()));
+        await_text(target, "acl list", &format!("User:{name}"));
+        let acls = run(target, &format!("acl list --user {name} -o csv --no-headers"));
         // Every entry has the host `*`.
         acls.lines().filter(|line| line.matches('*').count() > 1).count()
     };
-    assert_eq!(link(&here, "ada", &first), 2);
+    assert_eq!(link(&target, "ada", &first), 2);
 
     let busy = start();
     for command in [

@@ -125,11 +125,11 @@ fn await_same(migration: &Migration, topic: &str, count: usize) {
     let mut last = None;
     let same = wait::until_slowly(&format!("the same records in {topic}"), LIMIT, || {
         // librdkafka reports the missing timestamp of format 0 as 0. A batch has −1 in its place.
-        let there = records(&migration.source, topic)?.into_iter();
-        let there: Vec<String> = there.map(|line| line.replace(" at 0", " at -1")).collect();
-        let both = (there, records(&migration.target, topic)?);
-        let (there, here) = last.insert(both);
-        (there == here && here.len() == count).then_some(())
+        let source = records(&migration.source, topic)?.into_iter();
+        let source: Vec<String> = source.map(|line| line.replace(" at 0", " at -1")).collect();
+        let both = (source, records(&migration.target, topic)?);
+        let (source, target) = last.insert(both);
+        (source == target && target.len() == count).then_some(())
     });
     same.unwrap_or_else(|timeout| {
         panic!("{timeout}\n{last:?}\n{}", migration.on_target("link describe kafka"))

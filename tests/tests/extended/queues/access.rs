@@ -289,10 +289,10 @@ async fn a_link_does_not_lend_its_permissions_to_the_settings_of_dead_letters() 
         ("share.delivery.count.limit", "9"),
     ])
     .await;
-    let here = Sapwood::start_with(|properties| _ = enable_acls(properties)).expect("a broker");
+    let target = Sapwood::start_with(|properties| _ = enable_acls(properties)).expect("a broker");
     let bootstrap = source.broker.address().to_string();
     let link = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
-    let client = TestClient::to(here.address());
+    let client = TestClient::to(target.address());
     client.admin().create_link(link).await.expect("a link");
     let group = client::admin::Resource::Group(GROUP.into());
     let value = async |key: &str| {

@@ -91,8 +91,8 @@ async fn a_storage_quota_counts_only_local_bytes() {
 async fn a_link_copies_from_store_to_store_and_the_copy_outlives_its_source() {
     let folders = [TempStore::create(), TempStore::create()];
     let mut source = Tiered::with_history(&folders[0]);
-    let here = Tiered::start(&folders[1]);
-    let log = &here.log;
+    let target = Tiered::start(&folders[1]);
+    let log = &target.log;
     let bootstrap = source.broker.address().to_string();
     let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
     log.client().admin().create_link(spec).await.expect("the link is created");

@@ -13,6 +13,6 @@ impl Handler for DescribeLinks {
     }
 
     async fn handle(self, from: RequestSender) -> Result<Vec<LinkDescription>, ApiError> {
-        crate::link::describe::here(&from.broker.links, self.name.as_deref())
+        crate::link::describe::local_view(&from.broker.links, self.name.as_deref())
     }
 }

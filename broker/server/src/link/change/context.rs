@@ -28,8 +28,8 @@ pub(in crate::link) struct ChangeContext {
     /// The state of the link when the change began.
     pub(in crate::link) state: LinkState,
     pub(in crate::link) source: Arc<LinkSource>,
-    pub(in crate::link) here: Admin,
-    pub(in crate::link) there: Admin,
+    pub(in crate::link) target: Admin,
+    pub(in crate::link) source_admin: Admin,
     /// The version of the link on which the change is based.
     pub(super) version: LinkVersion,
     /// The topics of that version, sorted by name.
@@ -44,8 +44,8 @@ impl ChangeContext {
         Ok(Self {
             manager: Arc::clone(manager),
             state: image.links().state(&change.link),
-            here: own_client(manager),
-            there: Admin::new(source.cluster.clone()),
+            target: own_client(manager),
+            source_admin: Admin::new(source.cluster.clone()),
             version: LinkVersion::of(&change.link, &image)?,
             topics: sorted_topics(&change.link, &image),
             source,

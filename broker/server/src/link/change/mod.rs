@@ -83,12 +83,12 @@ async fn finish(
 /// the source.
 async fn abandoned_copies(manager: &LinkManager, link: &str) -> Vec<FailedPrecondition> {
     const SWITCH: &str = "Switch the link first.";
-    let here = own_client(manager);
+    let target = own_client(manager);
     let image = manager.node.image();
     let partitions: Vec<_> =
         linked_topics(link, &image).flat_map(|linked| partitions_of(linked.0)).collect();
-    let stable = ends(&here, &partitions, Isolation::ReadCommitted).await.unwrap_or_default();
-    let copied = ends(&here, &partitions, Isolation::ReadUncommitted).await.unwrap_or_default();
+    let stable = ends(&target, &partitions, Isolation::ReadCommitted).await.unwrap_or_default();
+    let copied = ends(&target, &partitions, Isolation::ReadUncommitted).await.unwrap_or_default();
     let later = partitions.iter().map(|topic_partition| match copied.get(topic_partition) {
         Some(end) => format!("{topic_partition} from offset {end}"),
         None => format!("{topic_partition} from the end of its copy"),

@@ -33,9 +33,9 @@ impl ChangeContext {
         let mut progress = self.progress().await?;
         let mut partitions = Vec::new();
         for (name, end) in names.iter().zip(ends) {
-            let here = progress.remove(name);
-            let here = here.ok_or_else(|| format!("partition {name} has no leader"))?;
-            partitions.push((here, end));
+            let target = progress.remove(name);
+            let target = target.ok_or_else(|| format!("partition {name} has no leader"))?;
+            partitions.push((target, end));
         }
         Ok(Observation { partitions, members, open_transactions })
     }
@@ -63,8 +63,8 @@ impl ChangeContext {
         let view = self.source.cluster.refresh(wanted).await.map_err(text)?;
         self.manager.check_source(&self.source, &view)?;
         for (topic, linked) in &self.topics {
-            let there = view.topics.get(&topic.name).filter(|found| found.id == linked.source_id);
-            if there.is_none_or(|found| found.partitions.len() != topic.partitions.len()) {
+            let source = view.topics.get(&topic.name).filter(|found| found.id == linked.source_id);
+            if source.is_none_or(|found| found.partitions.len() != topic.partitions.len()) {
                 let name = &topic.name;
                 return Err(format!(
                     "topic {name} has a different id or partition count at the source"
@@ -78,9 +78,10 @@ impl ChangeContext {
         let epochs: BTreeMap<_, _> = partitions.iter().filter_map(current).collect();
         let appended: BTreeMap<_, _> =
             epoch_ends(&self.source.cluster, &epochs).await.into_iter().collect();
-        let stable = ends(&self.there, partitions, Isolation::ReadCommitted).await.map_err(text)?;
+        let stable =
+            ends(&self.source_admin, partitions, Isolation::ReadCommitted).await.map_err(text)?;
         let visible =
-            ends(&self.there, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
+            ends(&self.source_admin, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
         let end = |topic_partition: &TopicPartition| {
             let both =
                 visible.get(topic_partition).copied().zip(stable.get(topic_partition).copied());
@@ -103,7 +104,7 @@ impl ChangeContext {
     /// Returns the transactional ids whose open transactions at the source may concern the link.
     async fn open_transactions(&self) -> Result<Vec<String>, Error> {
         let mut ids = Vec::new();
-        for (id, open) in transactions(&self.there, OPEN).await? {
+        for (id, open) in transactions(&self.source_admin, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
             let has_only_offsets =
                 open.partitions.iter().all(|topic_partition| topic_partition.topic.is_internal());
@@ -124,7 +125,7 @@ impl ChangeContext {
         &self,
     ) -> Result<Option<FailedPrecondition>, Error> {
         let mut members = Vec::new();
-        for group in active_groups(&self.there, &self.source, |_| true).await? {
+        for group in active_groups(&self.source_admin, &self.source, |_| true).await? {
             if !self.may_read_link(&group) && !self.is_other_registry(&group) {
                 continue;
             }

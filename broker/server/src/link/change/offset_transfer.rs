@@ -32,17 +32,19 @@ impl ChangeContext {
 
     /// Makes a pass over the share groups and streams groups. Returns those that have failed.
     pub(in crate::link) async fn copy_queues(&self, pass: Pass) -> Result<Vec<String>, Error> {
-        let Self { there, here, source, .. } = self;
-        QueueCopier { there, here, source, partitions: &self.partitions(), pass }.copy().await
+        let Self { source_admin, target, source, .. } = self;
+        QueueCopier { source_admin, target, source, partitions: &self.partitions(), pass }
+            .copy()
+            .await
     }
 
     async fn copy_offsets(&self) -> Result<(), Error> {
         let partitions = self.partitions();
-        let ends = Box::pin(ends(&self.here, &partitions, Isolation::ReadUncommitted)).await?;
-        let listed = link_groups(&self.there, &self.source).await?;
+        let ends = Box::pin(ends(&self.target, &partitions, Isolation::ReadUncommitted)).await?;
+        let listed = link_groups(&self.source_admin, &self.source).await?;
         // No broker lists a group whose coordinator is down or moving, so the source is also asked
         // for the groups that were copied before.
-        let known = link_groups(&self.here, &self.source).await?;
+        let known = link_groups(&self.target, &self.source).await?;
         let groups = Vec::from_iter(listed.union(&known));
         for groups in groups.chunks(CONCURRENT_MAX) {
             let copying = Vec::from_iter(groups.iter().map(|group| self.copy_group(group, &ends)));
@@ -69,7 +71,7 @@ impl ChangeContext {
         ends: &BTreeMap<TopicPartition, Offset>,
     ) -> Result<(), Error> {
         let mut offsets = Committed::new();
-        for (partition, committed) in self.there.committed_offsets(group).await? {
+        for (partition, committed) in self.source_admin.committed_offsets(group).await? {
             if let (Some(committed), Some(end)) = (committed, ends.get(&partition)) {
                 let offset = committed.offset.min(*end);
                 offsets.insert(partition, CommittedOffset { offset, ..committed });
@@ -78,12 +80,12 @@ impl ChangeContext {
         if offsets.is_empty() {
             return Ok(());
         }
-        let existing = self.here.committed_offsets(group).await?;
+        let existing = self.target.committed_offsets(group).await?;
         offsets
             .retain(|partition, new| existing.get(partition).and_then(Option::as_ref) != Some(new));
         if offsets.is_empty() {
             return Ok(());
         }
-        self.here.commit_offsets(group, &offsets).await
+        self.target.commit_offsets(group, &offsets).await
     }
 }

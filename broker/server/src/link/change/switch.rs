@@ -187,9 +187,9 @@ impl Switch {
         let mut by_topic = Vec::new();
         for (topic, _) in &self.context.topics {
             let mut ends = Vec::new();
-            for (here, source) in observed.by_ref().take(topic.partitions.len()) {
-                assert_eq!(here.topic, topic.name);
-                assert_eq!(here.durable, source.high_watermark, "the copy is complete");
+            for (target, source) in observed.by_ref().take(topic.partitions.len()) {
+                assert_eq!(target.topic, topic.name);
+                assert_eq!(target.durable, source.high_watermark, "the copy is complete");
                 ends.push(source.high_watermark);
             }
             by_topic.push((topic.id, ends));

@@ -25,15 +25,15 @@ type Offsets = BTreeMap<(String, TopicPartition), Offset>;
 struct OffsetPair {
     group: String,
     partition: TopicPartition,
-    here: Option<Offset>,
+    target: Option<Offset>,
     source: Offset,
 }
 
 impl fmt::Display for OffsetPair {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { group, partition, here, source } = self;
-        let here = here.map_or("none".to_owned(), |offset| offset.to_string());
-        write!(f, "\"{group}\" in {partition} ({here} here, {source} at the source)")
+        let Self { group, partition, target, source } = self;
+        let target = target.map_or("none".to_owned(), |offset| offset.to_string());
+        write!(f, "\"{group}\" in {partition} ({target} here, {source} at the source)")
     }
 }
 
@@ -62,13 +62,13 @@ impl ChangeContext {
 
     /// Finds the offsets here that the offset transfer would rewind.
     async fn ahead_here(&self) -> Result<Option<FailedPrecondition>, Error> {
-        let mut groups = link_groups(&self.here, &self.source).await?;
+        let mut groups = link_groups(&self.target, &self.source).await?;
         // The offset transfer cannot change a group that has members here.
-        for running in active_groups(&self.here, &self.source, |_| true).await? {
+        for running in active_groups(&self.target, &self.source, |_| true).await? {
             groups.remove(&running.group);
         }
         let mut compared = self.compare_offsets(&groups).await?;
-        compared.retain(|pair| pair.here > Some(pair.source));
+        compared.retain(|pair| pair.target > Some(pair.source));
         let remedy = "If that lasts for more than a minute, set the same offsets in both clusters \
                       with `sapwood group seek`.";
         let ahead = compared.iter().map(ToString::to_string);
@@ -82,7 +82,7 @@ impl ChangeContext {
     ) -> Result<Option<FailedPrecondition>, Error> {
         let mut groups = BTreeSet::new();
         let mut assigned = BTreeSet::new();
-        for running in active_groups(&self.here, &self.source, |group| !group.is_share()).await? {
+        for running in active_groups(&self.target, &self.source, |group| !group.is_share()).await? {
             for partition in running.members.iter().flat_map(|member| &member.assignment) {
                 assigned.insert((running.group.clone(), partition.clone()));
             }
@@ -92,8 +92,8 @@ impl ChangeContext {
         for pair in self.compare_offsets(&groups).await? {
             // A member that reads the copy, and has overtaken the source, has moved already.
             let is_read_here = assigned.contains(&(pair.group.clone(), pair.partition.clone()));
-            let has_moved = is_read_here && pair.here > Some(pair.source);
-            if pair.here != Some(pair.source) && !has_moved {
+            let has_moved = is_read_here && pair.target > Some(pair.source);
+            if pair.target != Some(pair.source) && !has_moved {
                 blocked.push(pair.to_string());
             }
         }
@@ -104,9 +104,9 @@ impl ChangeContext {
 
     /// Finds the offsets that are higher at the source than here.
     async fn ahead_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
-        let groups = link_groups(&self.there, &self.source).await?;
+        let groups = link_groups(&self.source_admin, &self.source).await?;
         let mut compared = self.compare_offsets(&groups).await?;
-        compared.retain(|pair| pair.here < Some(pair.source));
+        compared.retain(|pair| pair.target < Some(pair.source));
         let ahead = compared.iter().map(ToString::to_string);
         Ok(FailedPrecondition::of(
             Check::Groups,
@@ -119,14 +119,14 @@ impl ChangeContext {
     /// Returns each offset that the source has for these groups in the link's topics, with ours.
     async fn compare_offsets(&self, groups: &BTreeSet<String>) -> Result<Vec<OffsetPair>, Error> {
         // Ours are read first, so that a group that runs at the source cannot seem ahead here.
-        let ours = offsets(&self.here, groups).await?;
-        let theirs = offsets(&self.there, groups).await?;
+        let ours = offsets(&self.target, groups).await?;
+        let theirs = offsets(&self.source_admin, groups).await?;
         let mut pairs = Vec::new();
         for (key, source) in theirs {
-            let here = ours.get(&key).copied();
+            let target = ours.get(&key).copied();
             let (group, partition) = key;
             if self.has_topic(&partition.topic) {
-                pairs.push(OffsetPair { group, partition, here, source });
+                pairs.push(OffsetPair { group, partition, target, source });
             }
         }
         Ok(pairs)
@@ -142,7 +142,7 @@ impl ChangeContext {
         }
         let assigned = self.manager.node.image().producer_ids();
         let mut ambiguous = Vec::new();
-        for (id, known) in transactions(&self.here, &[]).await? {
+        for (id, known) in transactions(&self.target, &[]).await? {
             if assigned.is_ambiguous(known.producer) {
                 ambiguous.push(format!("\"{id}\""));
             }

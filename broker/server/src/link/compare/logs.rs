@@ -24,7 +24,7 @@ use crate::link::sources::LinkSource;
 /// A partition that both clusters have, with its ends.
 struct PartitionEnds {
     partition: TopicPartition,
-    here: Offset,
+    target: Offset,
     source: Offset,
     is_stopped: bool,
 }
@@ -42,8 +42,8 @@ pub(super) async fn compare(
     // A switch waits for these records instead.
     if context.change.action == LinkAction::Finish {
         let mut behind = Vec::new();
-        for pair in pairs.iter().filter(|pair| pair.here < pair.source) {
-            behind.push(describe_range(&pair.partition, pair.here, pair.source));
+        for pair in pairs.iter().filter(|pair| pair.target < pair.source) {
+            behind.push(describe_range(&pair.partition, pair.target, pair.source));
         }
         found.extend(FailedPrecondition::of(
             Check::Logs,
@@ -64,9 +64,9 @@ pub(in crate::link) async fn late_records(
     let image = manager.node.image();
     let shared = shared_partitions(&source.spec.name, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
-    let there = Admin::new(source.cluster.clone());
+    let source_admin = Admin::new(source.cluster.clone());
     let mut late = Vec::new();
-    for (partition, end) in ends(&there, &partitions, Isolation::ReadUncommitted).await? {
+    for (partition, end) in ends(&source_admin, &partitions, Isolation::ReadUncommitted).await? {
         let index = usize::try_from(partition.partition.get()).unwrap_or(usize::MAX);
         let at_switch = shared.get(&partition).and_then(|linked| linked.switch_offsets.get(index));
         if let Some(at_switch) = at_switch.filter(|at_switch| **at_switch < end) {
@@ -108,14 +108,14 @@ async fn pairs(context: &ChangeContext, view: &ClusterView) -> Result<Vec<Partit
     let shared = shared_partitions(&context.change.link, &image, view);
     let partitions = Vec::from_iter(shared.keys().cloned());
     // The copy is read first, so that new records cannot make it appear longer than its source.
-    let ours = ends(&context.here, &partitions, Isolation::ReadUncommitted).await?;
-    let theirs = ends(&context.there, &partitions, Isolation::ReadUncommitted).await?;
+    let ours = ends(&context.target, &partitions, Isolation::ReadUncommitted).await?;
+    let theirs = ends(&context.source_admin, &partitions, Isolation::ReadUncommitted).await?;
     let mut pairs = Vec::new();
     for (partition, linked) in shared {
-        if let (Some(&here), Some(&source)) = (ours.get(&partition), theirs.get(&partition)) {
+        if let (Some(&target), Some(&source)) = (ours.get(&partition), theirs.get(&partition)) {
             pairs.push(PartitionEnds {
                 partition,
-                here,
+                target,
                 source,
                 is_stopped: linked.stopped.is_some(),
             });
@@ -129,15 +129,15 @@ async fn diverged(
     context: &ChangeContext,
     pairs: &[PartitionEnds],
 ) -> Result<Option<FailedPrecondition>, Error> {
-    let ours = context.here.cluster();
-    let theirs = context.there.cluster().with_dedicated_connections();
+    let ours = context.target.cluster();
+    let theirs = context.source_admin.cluster().with_dedicated_connections();
     let mut diverged = Vec::new();
     for pairs in pairs.chunks(CONCURRENT_MAX) {
         let comparing = Vec::from_iter(pairs.iter().map(|pair| pair.has_diverged(ours, &theirs)));
         for (pair, has_diverged) in pairs.iter().zip(join_all(comparing).await) {
             if has_diverged? {
-                let PartitionEnds { partition, here, source, .. } = pair;
-                let ends = format!("it ends at {here} here, and at {source} at the source");
+                let PartitionEnds { partition, target, source, .. } = pair;
+                let ends = format!("it ends at {target} here, and at {source} at the source");
                 diverged.push(format!("{partition} ({ends})"));
             }
         }
@@ -154,14 +154,14 @@ async fn diverged(
 impl PartitionEnds {
     /// Returns whether the copy has records that the source lacks.
     async fn has_diverged(&self, ours: &Cluster, theirs: &Cluster) -> Result<bool, Error> {
-        if self.here > self.source {
+        if self.target > self.source {
             return Ok(true);
         }
         // A stopped copy is a failed precondition in any case, and may not be readable.
-        if self.here == Offset::ZERO || self.is_stopped {
+        if self.target == Offset::ZERO || self.is_stopped {
             return Ok(false);
         }
-        let last = Offset(self.here.get() - 1);
+        let last = Offset(self.target.get() - 1);
         let header = async |cluster: &Cluster| {
             cluster.retrying(|| Peek::batch_header(cluster, &self.partition, last)).await
         };

@@ -14,8 +14,8 @@ impl ChangeContext {
     /// Finds the group ids that belong to a share group in only one of the
     /// clusters. Such groups cannot be compared or copied.
     pub(super) async fn compare_group_types(&self) -> Result<Option<FailedPrecondition>, Error> {
-        let ours = listed_groups(&self.here, &self.source).await?;
-        let theirs = listed_groups(&self.there, &self.source).await?;
+        let ours = listed_groups(&self.target, &self.source).await?;
+        let theirs = listed_groups(&self.source_admin, &self.source).await?;
         let differing = ours.values().filter(|ours| {
             theirs.get(&ours.group).is_some_and(|theirs| theirs.is_share() != ours.is_share())
         });
@@ -38,9 +38,10 @@ impl ChangeContext {
         let is_wanted = |group: &ListedGroup| group.is_share() || group.is_streams();
         let partitions = self.partitions();
         let mut names = Vec::new();
-        for group in active_groups(&self.here, &self.source, is_wanted).await? {
+        for group in active_groups(&self.target, &self.source, is_wanted).await? {
             // Even members that read other topics keep a share group from accepting start offsets.
-            let has_starts = !starts(&self.there, &group.group, &partitions).await?.is_empty();
+            let has_starts =
+                !starts(&self.source_admin, &group.group, &partitions).await?.is_empty();
             if has_starts || self.may_read_link(&group) {
                 names.push(format!("{} group \"{}\"", group.protocol_type, group.group));
             }
@@ -58,10 +59,10 @@ impl ChangeContext {
     pub(super) async fn starts_ahead_at_source(&self) -> Result<Option<FailedPrecondition>, Error> {
         let partitions = self.partitions();
         let mut ahead = Vec::new();
-        let listed = listed_groups(&self.there, &self.source).await?;
+        let listed = listed_groups(&self.source_admin, &self.source).await?;
         for ListedGroup { group, .. } in listed.into_values().filter(ListedGroup::is_share) {
-            let ours = starts(&self.here, &group, &partitions).await?;
-            let mut theirs = starts(&self.there, &group, &partitions).await?;
+            let ours = starts(&self.target, &group, &partitions).await?;
+            let mut theirs = starts(&self.source_admin, &group, &partitions).await?;
             theirs.retain(|topic_partition, start| {
                 *start > ours.get(topic_partition).copied().flatten()
             });

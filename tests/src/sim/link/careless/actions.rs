@@ -182,7 +182,7 @@ impl Run {
         };
         let Ok(()) = Box::pin(instance.producer.commit_transaction()).await else { return };
         if instance.is_fenced {
-            self.here
+            self.target
                 .world
                 .record_violation(format!("a fenced producer has committed record {number}"));
         }
@@ -278,7 +278,7 @@ impl Run {
         }
         let (number, sent) = self.send(&producer, origin, COMPACTED).await;
         sleep(Duration::from_secs(1)).await;
-        self.here.kill();
+        self.target.kill();
         if Box::pin(producer.abort_transaction()).await.is_ok() && sent.is_some() {
             self.count("compaction");
             self.model.aborted.insert(number, COMPACTED);
@@ -291,7 +291,7 @@ impl Run {
                 drop(Box::pin(producer.commit_transaction()).await);
             }
         }
-        Box::pin(self.here.restart()).await;
+        Box::pin(self.target.restart()).await;
     }
 
     /// Backs the source up, or restores it, which loses everything since the backup.
@@ -310,6 +310,6 @@ impl Run {
         self.model.offsets.retain(|_, (holder, _): &mut (Side, Offset)| *holder != Side::Source);
         self.model.instances.clear();
         self.model.revoked_at = Some(Instant::now());
-        self.here.long_lived_producer = None;
+        self.target.long_lived_producer = None;
     }
 }

@@ -35,7 +35,7 @@ impl Run {
             exclude_groups: Vec::from_iter(self.rng.random_bool(0.7).then(|| LOCAL.into())),
             ..LinkSpec::default()
         };
-        let admin = self.here.admin();
+        let admin = self.target.admin();
         let exists = self.state().is_some();
         let outcome =
             if exists { admin.update_link(spec).await } else { admin.create_link(spec).await };
@@ -45,7 +45,7 @@ impl Run {
     pub(super) async fn change(&mut self, action: LinkAction, force: bool) {
         let before = self.state();
         let change = LinkChange { link: LINK.into(), action, force, ..LinkChange::default() };
-        let admin = client::admin::Admin::new(self.here.world.cluster(0));
+        let admin = client::admin::Admin::new(self.target.world.cluster(0));
         let outcome = Box::pin(admin.change_link(change)).await;
         let shown = outcome.as_ref().map(|checks| {
             Vec::from_iter(checks.iter().map(|check| &check.text).filter(|it| !it.is_empty()))
@@ -57,7 +57,7 @@ impl Run {
         let Some(checks) = outcome.ok().filter(|checks| checks.iter().all(|check| check.passed))
         else {
             if self.state() != before {
-                self.here
+                self.target
                     .world
                     .record_violation(format!("{action} has failed, but has changed the link"));
             }
@@ -113,7 +113,7 @@ impl Run {
         Box::pin(self.next_command()).await;
         Box::pin(self.change(LinkAction::Finish, true)).await;
         if !self.source.runs() && !self.is_over {
-            self.here.world.record_violation("a link without a source cannot be finished");
+            self.target.world.record_violation("a link without a source cannot be finished");
             self.is_over = true;
         }
     }

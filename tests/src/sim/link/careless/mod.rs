@@ -49,7 +49,7 @@ enum Side {
 struct Run {
     rng: SmallRng,
     source: Site,
-    here: Site,
+    target: Site,
     /// The names of the clusters that have not been started.
     unused: Vec<&'static str>,
     model: Model,
@@ -75,7 +75,7 @@ pub(in crate::sim) async fn simulate(seed: u64) -> Outcome {
     for side in [Side::Source, Side::Here] {
         Box::pin(run.verify(side)).await;
     }
-    run.here.retire().await;
+    run.target.retire().await;
     run.source.retire().await;
     let events = world.history.events();
     let violations = reported(&events).collect();
@@ -87,13 +87,13 @@ impl Run {
         let mut rng = SmallRng::seed_from_u64(world.seed_of(8_000));
         let is_secured = rng.random();
         let source = Box::pin(Site::start(world, "first", is_secured)).await;
-        let here =
+        let target =
             Box::pin(Site::start(&source.world, "second", is_secured && rng.random_bool(0.9)))
                 .await;
         let unused = vec!["fourth", "third"];
         let model = Model::default();
         let counts = FaultCounts::new();
-        let mut run = Self { rng, source, here, unused, model, counts, is_over: false };
+        let mut run = Self { rng, source, target, unused, model, counts, is_over: false };
         for topic in [TOPICS[0], COMPACTED] {
             run.create_topic(Side::Source, topic).await;
             Box::pin(run.write(Side::Source, topic, true)).await;
@@ -106,8 +106,8 @@ impl Run {
     async fn replace(&mut self, side: Side) {
         let Some(name) = self.unused.pop() else { return self.is_over = true };
         let is_secured = self.source.is_secured && self.rng.random_bool(0.9);
-        let next = Box::pin(Site::start(&self.here.world, name, is_secured)).await;
-        let mut retired = std::mem::replace(&mut self.here, next);
+        let next = Box::pin(Site::start(&self.target.world, name, is_secured)).await;
+        let mut retired = std::mem::replace(&mut self.target, next);
         if side == Side::Source {
             std::mem::swap(&mut retired, &mut self.source);
         }
@@ -118,18 +118,18 @@ impl Run {
     fn site(&mut self, side: Side) -> &mut Site {
         match side {
             Side::Source => &mut self.source,
-            Side::Here => &mut self.here,
+            Side::Here => &mut self.target,
         }
     }
 
     /// Returns the state of the link, if it exists.
     fn state(&self) -> Option<LinkState> {
-        let image = self.here.world.metadata.image();
+        let image = self.target.world.metadata.image();
         image.links().get(LINK).map(|_| image.links().state(LINK))
     }
 
     fn is_linked(&self, topic: &str) -> bool {
-        let image = self.here.world.metadata.image();
+        let image = self.target.world.metadata.image();
         image.topic(topic).is_some_and(|topic| image.links().topic(topic.id).is_some())
     }
 
@@ -139,7 +139,7 @@ impl Run {
     }
 
     fn log_event(&self, text: String) {
-        self.here.world.log_event(Event::Note(text));
+        self.target.world.log_event(Event::Note(text));
     }
 
     fn count(&mut self, kind: &'static str) {

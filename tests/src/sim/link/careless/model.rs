@@ -165,9 +165,9 @@ impl Run {
             if self.is_linked(topic)
                 && self.source.is_secured
                 && self.source.allows_read(topic).await == Some(false)
-                && self.here.allows_read(topic).await == Some(true)
+                && self.target.allows_read(topic).await == Some(true)
             {
-                self.here.world.record_violation(format!(
+                self.target.world.record_violation(format!(
                     "a user reads {topic} through the link without permission"
                 ));
             }
@@ -178,9 +178,9 @@ impl Run {
     pub(super) async fn verify_settings(&mut self) {
         for topic in TOPICS {
             let theirs = self.source.retention(topic).await;
-            let ours = self.here.retention(topic).await;
+            let ours = self.target.retention(topic).await;
             if self.is_linked(topic) && theirs != ours {
-                self.here.world.record_violation(format!(
+                self.target.world.record_violation(format!(
                     "{topic} has retention.ms={ours:?} instead of {theirs:?}"
                 ));
             }

@@ -48,7 +48,7 @@ impl Linked {
     }
 
     async fn await_start_offset(&self, group: &str, offset: i64) {
-        let is_copied = async || self.start_offset(&self.here, group).await == Some(offset);
+        let is_copied = async || self.start_offset(&self.target, group).await == Some(offset);
         wait::until_async("the start offset", LIMIT, is_copied).await.expect("in time");
     }
 
@@ -75,19 +75,19 @@ async fn switch((link, [source, _]): &Pair) {
     assert!(plan.contains("1 share group (workers)"), "{plan}");
     let options = ShareOptions::in_group(WORKERS);
     let topics = vec![link.topic.clone()];
-    let early = ShareConsumer::new(&link.here.cluster(), options, topics).poll(LIMIT).await;
+    let early = ShareConsumer::new(&link.target.cluster(), options, topics).poll(LIMIT).await;
     assert!(early.expect_err("a copy").to_string().contains("is the copy of a link"));
 
     worker.leave(Release, &[2]).await;
     counter.leave_at(3);
     link.change(Switch).await;
-    assert_eq!(Counter::offset(&link.here, &link.topic).await, Some(3));
-    assert_eq!(setting(&link.here, WORKERS, LIMIT_KEY).await.as_deref(), Some("9"));
-    assert_eq!(setting(&link.here, "unborn", EARLIEST.0).await.as_deref(), Some(EARLIEST.1));
+    assert_eq!(Counter::offset(&link.target, &link.topic).await, Some(3));
+    assert_eq!(setting(&link.target, WORKERS, LIMIT_KEY).await.as_deref(), Some("9"));
+    assert_eq!(setting(&link.target, "unborn", EARLIEST.0).await.as_deref(), Some(EARLIEST.1));
     let start = link.start_offset(&link.source, WORKERS).await.expect("a start offset");
-    assert!(start <= 2 && link.start_offset(&link.here, WORKERS).await == Some(start), "{start}");
-    write(&link.here, &link.topic, 1).await;
-    Worker::acquire(&link.here, &link.topic, &Vec::from_iter(start..5))
+    assert!(start <= 2 && link.start_offset(&link.target, WORKERS).await == Some(start), "{start}");
+    write(&link.target, &link.topic, 1).await;
+    Worker::acquire(&link.target, &link.topic, &Vec::from_iter(start..5))
         .await
         .leave(Release, &[])
         .await;
@@ -122,9 +122,9 @@ async fn share_and_streams_groups_move_between_clusters_with_acls() {
         (old.brokers[0].properties().scram_address(), login("--source-setting", "link"));
     administer(&new.brokers[0], &format!("link create old --source {source} {settings}"));
     let addresses = [&old, &new].map(|cluster| cluster.brokers[2].address());
-    let [source, here] = addresses.map(TestClient::to);
+    let [source, target] = addresses.map(TestClient::to);
     let topic = TopicName::new("orders").expect("a valid name");
-    let link = Linked { source, here, topic, brokers: Vec::new() };
+    let link = Linked { source, target, topic, brokers: Vec::new() };
     link.await_ends(0).await;
     Box::pin(switch(&(link, addresses))).await;
 }
@@ -153,21 +153,21 @@ async fn start_offsets_follow_the_source_and_groups_that_would_lose_them_are_nam
 
     // A group that only reads other topics does not block the switch, unless its id has another
     // type at the source.
-    let other = link.here.create(NewTopic::new("__other").partitions(1)).await.expect("a topic");
+    let other = link.target.create(NewTopic::new("__other").partitions(1)).await.expect("a topic");
     let local = [(partition(&other, 0), Offset(0))].into();
-    link.here.admin().alter_share_offsets("both", &local).await.expect("a group");
+    link.target.admin().alter_share_offsets("both", &local).await.expect("a group");
     let offsets = Committed::from([(partition(&link.topic, 0), CommittedOffset::at(Offset(1)))]);
     link.source.admin().commit_offsets("both", &offsets).await.expect("a commit");
     link.assert_refuses(Switch, r#"in one cluster, but not in the other: "both""#).await;
     link.source.admin().delete_groups(&["both"]).await.expect("a response");
-    write(&link.here, &other, 1).await;
-    link.here.admin().alter_share_offsets(WORKERS, &local).await.expect("a start offset");
-    let worker = Worker::acquire(&link.here, &other, &[0]).await;
+    write(&link.target, &other, 1).await;
+    link.target.admin().alter_share_offsets(WORKERS, &local).await.expect("a start offset");
+    let worker = Worker::acquire(&link.target, &other, &[0]).await;
     link.assert_refuses(Switch, r#"members here: share group "workers""#).await;
     worker.leave(Release, &[]).await;
     write(&link.source, &link.topic, 1).await;
     link.change(Switch).await;
-    assert_eq!(link.start_offset(&link.here, "idle").await, Some(3), "the record is not skipped");
+    assert_eq!(link.start_offset(&link.target, "idle").await, Some(3), "the record is not skipped");
 
     link.set_start_offset(&link.source, "late", 0).await;
     link.set_start_offset(&link.source, WORKERS, 2).await;

@@ -62,7 +62,7 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
     let authority = Authority::new("ours").expect("an authority");
     let file = dir.path().join("link");
     let _source = start_source(&authority, &file);
-    let here = start_target();
+    let target = start_target();
     let plan = CmdOutput::by_sapwood(&["migrate", "--command-config", &text(&file)]);
     assert!(plan.expect("sapwood runs").out.contains("needs password.encoder.secret"));
 
@@ -73,13 +73,13 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
         let wrong = Authority::new(name).expect("an authority");
         let create =
             format!("{create} --source-setting ssl.ca.location={}", text(&wrong.certificate()));
-        let refused = run_sapwood(&here.address().to_string(), &create);
+        let refused = run_sapwood(&target.address().to_string(), &create);
         let refused = refused.expect_err("the source is not trusted").to_string();
         assert!(refused.contains("not signed by a trusted authority"), "{refused}");
     }
-    run(&here, &create);
-    await_numbers(&here, 3);
-    let described = run(&here, "link describe old -o json");
+    run(&target, &create);
+    await_numbers(&target, 3);
+    let described = run(&target, "link describe old -o json");
     assert!(described.contains("ssl.truststore.certificates=[1 certificate]"), "{described}");
 
     let key = "ssl.keystore.location".into();
@@ -90,7 +90,7 @@ fn a_link_copies_over_tls_only_if_it_trusts_the_authority_of_the_source() {
         ..LinkSpec::default()
     };
     let request = DefineLink { spec: with_file, is_new: true };
-    let refused = RawClient::connect(here.address()).call(0, &request).error_message;
+    let refused = RawClient::connect(target.address()).call(0, &request).error_message;
     assert!(
         refused.is_some_and(|reason| reason.as_str().contains("cannot have ssl.keystore.location"))
     );
@@ -103,14 +103,14 @@ fn producers_and_groups_are_migrated_over_tls() {
     let authority = Authority::new("ours").expect("an authority");
     let file = dir.path().join("link");
     let source = start_source(&authority, &file);
-    let here = start_target();
-    run(&here, &format!("link create old --source-config {}", text(&file)));
-    await_text(&here, "link list -o json", "\"lag\": 0");
+    let target = start_target();
+    run(&target, &format!("link create old --source-config {}", text(&file)));
+    await_text(&target, "link list -o json", "\"lag\": 0");
     let consume = "topic consume orders -g readers -o start -n 3 -q";
     assert_eq!(numbers(&run(&source, consume)), [0, 1, 2]);
-    run(&here, "link switch old --wait 1m");
-    write_numbers(&here.address().to_string(), "orders", 3..6).expect("records");
-    assert_eq!(numbers(&run(&here, consume)), [3, 4, 5]);
+    run(&target, "link switch old --wait 1m");
+    write_numbers(&target.address().to_string(), "orders", 3..6).expect("records");
+    assert_eq!(numbers(&run(&target, consume)), [3, 4, 5]);
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn a_link_keeps_its_client_certificate_when_the_files_are_gone() {
             .set("ssl.client.auth", "required")
             .set("ssl.truststore.location", &text(&certificate));
     });
-    let mut here = start_target();
+    let mut target = start_target();
     let file = dir.path().join("link");
     run(&source, "topic create orders");
     let settings = format!(
@@ -134,16 +134,16 @@ fn a_link_keeps_its_client_certificate_when_the_files_are_gone() {
         text(&store)
     );
     fs::write(&file, settings).expect("a file");
-    run(&here, &format!("link create old --source {address} --source-config {}", text(&file)));
-    let described = run(&here, "link describe old -o json");
+    run(&target, &format!("link create old --source {address} --source-config {}", text(&file)));
+    let described = run(&target, "link describe old -o json");
     assert!(described.contains("ssl.keystore.key=[hidden]"), "{described}");
 
-    here.stop().expect("a clean shutdown");
-    assert_no_file_has(here.properties().dir(), "PRIVATE KEY");
+    target.stop().expect("a clean shutdown");
+    assert_no_file_has(target.properties().dir(), "PRIVATE KEY");
     for path in [store, authority.certificate()] {
         fs::remove_file(path).expect("the file is removed");
     }
-    here.restart().expect("the broker restarts");
+    target.restart().expect("the broker restarts");
     write_numbers(&source.address().to_string(), "orders", 0..3).expect("records");
-    await_numbers(&here, 3);
+    await_numbers(&target, 3);
 }

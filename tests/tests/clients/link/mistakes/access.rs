@@ -43,31 +43,31 @@ fn a_cluster_without_an_authorizer_cannot_link_a_source_with_one() {
     let (pair, create) = secured(|properties| {
         properties.set("password.encoder.secret", "a long random text");
     });
-    pair.here.refuses(&create, "authorizer.class.name is not set");
+    pair.target.refuses(&create, "authorizer.class.name is not set");
     // The anonymous user is a super user at the source.
-    pair.here.refuses(
+    pair.target.refuses(
         &format!("link create kafka --source {}", pair.source.0),
         "authorizer.class.name is not set",
     );
-    assert_eq!(pair.here.run("topic list -o name"), "");
+    assert_eq!(pair.target.run("topic list -o name"), "");
 }
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn a_revocation_at_the_source_applies_to_the_copy() {
     let (pair, create) = secured(Properties::enable_scram_and_acls);
-    pair.here.run("user create alice --password secret");
-    pair.here.run(&create);
-    pair.here.awaits("topic list", "payments");
-    pair.here.awaits("acl list", "alice");
+    pair.target.run("user create alice --password secret");
+    pair.target.run(&create);
+    pair.target.awaits("topic list", "payments");
+    pair.target.awaits("acl list", "alice");
     let alice = ClusterCli(pair.broker.properties().scram_address().into());
     let read = format!("topic consume orders -o start -e -q {}", login("-X", "alice"));
     alice.run(&read);
     pair.source.run("acl delete --user alice -y");
     pair.source.run("acl create --allow marker --topic orders --operation describe");
-    pair.here.awaits("acl list", "marker");
+    pair.target.awaits("acl list", "marker");
     assert!(!alice.succeeds(&read));
-    pair.here
+    pair.target
         .refuses("acl create --allow alice --topic orders --producer", "make it at the source");
 }
 
@@ -75,9 +75,9 @@ fn a_revocation_at_the_source_applies_to_the_copy() {
 #[ignore = "slow: starts Apache Kafka"]
 fn a_link_of_one_topic_brings_no_permissions_for_others() {
     let (pair, create) = secured(Properties::enable_scram_and_acls);
-    pair.here.run(&format!("{create} --topic orders"));
-    pair.here.awaits("topic list", "orders");
-    pair.here.awaits("acl list", "alice");
-    let acls = pair.here.run("acl list").to_lowercase();
+    pair.target.run(&format!("{create} --topic orders"));
+    pair.target.awaits("topic list", "orders");
+    pair.target.awaits("acl list", "alice");
+    let acls = pair.target.run("acl list").to_lowercase();
     assert!(!acls.contains("payments") && !acls.contains("cluster"), "{acls}");
 }

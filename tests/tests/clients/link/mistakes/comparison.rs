@@ -19,26 +19,26 @@ fn a_topic_that_the_source_has_just_created_moves_with_the_link() {
     pair.source.run("topic create late -p 1");
     pair.source.write("late", "there");
     // The link has not seen the topic yet.
-    pair.here.switch();
-    pair.here.write("late", "here");
-    pair.here.run("link finish kafka --yes");
-    assert_eq!(pair.here.read("late"), "there here");
+    pair.target.switch();
+    pair.target.write("late", "here");
+    pair.target.run("link finish kafka --yes");
+    assert_eq!(pair.target.read("late"), "there here");
 }
 
 #[test]
 #[ignore = "slow: starts Apache Kafka"]
 fn a_producer_that_stays_at_the_source_prevents_the_finish() {
     let mut pair = Pair::start().link();
-    pair.here.switch();
+    pair.target.switch();
     pair.source.write("orders", "late");
-    pair.here.refuses("link finish kafka --yes", WRITER);
+    pair.target.refuses("link finish kafka --yes", WRITER);
     // A transaction makes the log here the longer one.
-    pair.here.write("orders --txn t", "transactional");
+    pair.target.write("orders --txn t", "transactional");
     pair.broker.kill();
     pair.broker.restart().expect("a restart");
-    pair.here.refuses("link finish kafka --yes", WRITER);
-    pair.here.awaits("link describe kafka", WRITER);
-    let lost = pair.here.run("link finish kafka --yes --force");
+    pair.target.refuses("link finish kafka --yes", WRITER);
+    pair.target.awaits("link describe kafka", WRITER);
+    let lost = pair.target.run("link finish kafka --yes --force");
     assert!(lost.contains(&format!("lost: {WRITER}: orders-0")), "{lost}");
 }
 
@@ -50,11 +50,11 @@ fn a_setting_that_was_changed_just_before_the_switch_is_copied() {
         pair.source.run(&format!("topic alter orders -c retention.ms={value}"));
         if value != "-1" {
             // The next periodic comparison is now ten seconds away.
-            pair.here.awaits("topic config list orders", value);
+            pair.target.awaits("topic config list orders", value);
         }
     }
-    pair.here.switch();
-    assert!(!pair.here.run("topic config list orders").contains("123456789"));
+    pair.target.switch();
+    assert!(!pair.target.run("topic config list orders").contains("123456789"));
 }
 
 fn compact_often(properties: &mut Properties) {
@@ -77,7 +77,7 @@ async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
     let source = TestClient::to(pair.kafka.properties().address());
     let record = |value| Record::new(TopicName::new("states").expect("a name"), value).key(value);
     let producer = source.leave_open("t", record("aborted")).await.expect("a transaction");
-    pair.here.awaits("topic offsets states -o json", ": 1");
+    pair.target.awaits("topic offsets states -o json", ": 1");
     pair.broker.kill();
     producer.abort_transaction().await.expect("an abort");
     // Kafka needs one pass to remove the records, one to mark the marker, and one to remove it.
@@ -96,15 +96,15 @@ async fn a_copy_stops_if_compaction_has_removed_a_marker_that_it_lacks() {
     pair.broker.restart().expect("a restart");
     let has_settled = || {
         let read = super::output(
-            &pair.here.0,
+            &pair.target.0,
             "topic consume states -o start -e -q --read-committed --timeout 2s",
         );
         assert!(!read.out.contains("aborted"), "{read:#?}");
-        pair.here
+        pair.target
             .run("link describe kafka")
             .contains("the source has compacted partition 0")
             .then_some(())
     };
     wait::until_slowly("the copy to stop", LIMIT, has_settled).expect("in time");
-    pair.here.refuses("link switch kafka", "copies have stopped");
+    pair.target.refuses("link switch kafka", "copies have stopped");
 }

@@ -19,7 +19,7 @@ struct Pair {
     kafka: ApacheKafka,
     broker: Sapwood,
     source: ClusterCli,
-    here: ClusterCli,
+    target: ClusterCli,
 }
 
 impl Pair {
@@ -40,14 +40,14 @@ impl Pair {
         let kafka = kafka.expect("Apache Kafka");
         let broker = Sapwood::start_with(ours).expect("a broker");
         let source = ClusterCli(kafka.properties().address().to_string());
-        let here = ClusterCli::of(&broker);
+        let target = ClusterCli::of(&broker);
         source.run("topic create orders -p 1");
-        Self { kafka, broker, source, here }
+        Self { kafka, broker, source, target }
     }
 
     /// Links all topics.
     fn link(self) -> Self {
-        self.here.link(&self.source);
+        self.target.link(&self.source);
         self
     }
 }

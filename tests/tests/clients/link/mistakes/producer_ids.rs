@@ -10,11 +10,11 @@ fn the_producers_of_a_chain_of_clusters_are_not_taken_for_each_other() {
     let pair = Pair::start();
     pair.source.write("orders", "a");
     let pair = pair.link();
-    pair.here.run("link finish kafka --force --yes");
-    pair.here.write("orders", "b");
+    pair.target.run("link finish kafka --force --yes");
+    pair.target.write("orders", "b");
     let third = Sapwood::start().expect("a broker");
     let last = ClusterCli::of(&third);
-    last.link(&pair.here);
+    last.link(&pair.target);
     last.awaits("topic consume orders -o start -e -q", "b");
     last.run("link finish kafka --force --yes");
     last.write("orders", "c");
