@@ -153,13 +153,13 @@ impl Cache {
     }
 
     /// Logs an attempt to read records that the store should have.
-    pub(crate) fn record_missing(&self, place: &dyn Display, problem: &dyn Display) {
+    pub(crate) fn record_missing(&self, location: &dyn Display, problem: &dyn Display) {
         let mut next_warning = self.next_warning.lock();
         let now = self.clock.instant();
         if now >= *next_warning {
             *next_warning = now.after(WARNING_INTERVAL);
             tracing::error!(
-                %place, %problem,
+                %location, %problem,
                 "a remote segment is missing or damaged in the object store, and consumers wait for it; `sapwood doctor` names the remedy"
             );
         }
