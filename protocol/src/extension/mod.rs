@@ -126,7 +126,7 @@ messages! {
     #[derive(Debug, Default)]
     QueryConsole {
         /// The query, in the console's own format.
-        question: Bytes,
+        query: Bytes,
     }
 }
 

@@ -78,7 +78,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
         &[field("budget", INT64), field("partitions", array_of::<()>(NEW_START))],
     ),
     (ApiKey::FreeSpace, &[field("replica", INT32), field("partitions", array_of::<()>(NEW_START))]),
-    (ApiKey::QueryConsole, &[field("question", Kind::Bytes)]),
+    (ApiKey::QueryConsole, &[field("query", Kind::Bytes)]),
     (ApiKey::DescribeUnreadRecords, &[field("partitions", array_of::<()>(OFFSETS))]),
     (ApiKey::DescribePipelines, &[field("topics", array(STRING))]),
     (ApiKey::ListBackups, &[]),

@@ -1,4 +1,4 @@
-//! Reports: questions that one broker's console asks the other brokers, and their answers.
+//! Reports: queries that one broker's console asks the other brokers, and their answers.
 //!
 //! They travel in the extension [`QueryConsole`]. A broker may respond without an answer, which
 //! still shows that it is up. The console defines the contents; this module only carries them.
@@ -14,15 +14,15 @@ use super::Peers;
 pub struct Unreachable;
 
 impl Peers {
-    /// Asks another broker a question. Returns `None` if it responds without an answer. It answers
-    /// the questions of a task in order.
+    /// Sends another broker a query. Returns `None` if it responds without an answer. It answers
+    /// the queries of a task in order.
     pub async fn fetch_report(
         &self,
         task: &'static str,
         peer: NodeId,
-        question: Bytes,
+        query: Bytes,
     ) -> Result<Option<Bytes>, Unreachable> {
-        let request = QueryConsole { question };
+        let request = QueryConsole { query };
         let response = self.call_even_if_fenced(task, peer, &request, 0).await;
         Ok(response.ok_or(Unreachable)?.content.flatten())
     }

@@ -72,7 +72,7 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
     let text = fixture.shows_to("eve:hers", 1, "/topics/orders/records", "cannot be read");
     assert!(!text.to_lowercase().contains("broker") && !text.contains("offline"), "{text}");
 
-    let request = QueryConsole { question: r#""Report""#.into() };
+    let request = QueryConsole { query: r#""Report""#.into() };
     let refused = RawClient::log_in(users, "ada", "hers").call(0, &request);
     assert_eq!(refused.error_code, ErrorCode::ClusterAuthorizationFailed.code());
     assert!(refused.content.is_none());

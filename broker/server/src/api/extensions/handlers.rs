@@ -25,14 +25,10 @@ impl ExtensionHandlers {
     pub const NONE: Self = Self { console: None, registry: None };
 }
 
-/// Answers the questions of the consoles of other brokers.
+/// Answers the queries of the consoles of other brokers.
 pub trait ConsoleHandler: Debug + Send + Sync {
-    /// Returns the answer, or `None` if this release does not know the question.
-    fn handle<'a>(
-        &'a self,
-        broker: &'a Arc<Broker>,
-        question: Bytes,
-    ) -> BoxFuture<'a, Option<Bytes>>;
+    /// Returns the answer, or `None` if this release does not know the query.
+    fn handle<'a>(&'a self, broker: &'a Arc<Broker>, query: Bytes) -> BoxFuture<'a, Option<Bytes>>;
 }
 
 /// Answers the requests of the schema registry's REST API.

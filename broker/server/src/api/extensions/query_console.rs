@@ -13,6 +13,6 @@ impl Handler for QueryConsole {
 
     async fn handle(self, from: RequestSender) -> Result<Option<Bytes>, ApiError> {
         let Some(console) = &from.handlers.console else { return Ok(None) };
-        Ok(console.handle(&from.broker, self.question).await)
+        Ok(console.handle(&from.broker, self.query).await)
     }
 }
