@@ -32,7 +32,7 @@ pub(super) fn problems(reports: &[Pipelines], refused: &[&Refusal]) -> Vec<Probl
 struct Topic<'a> {
     name: &'a str,
     timing: EventTiming,
-    settled_ms: i64,
+    since_leader_change_ms: i64,
     /// Empty unless the brokers know all writers.
     writers: Vec<(&'a ClientName, EventTiming)>,
 }
@@ -49,7 +49,11 @@ impl<'a> Topic<'a> {
         Self {
             name,
             timing: seen.iter().map(|writes| writes.timing).reduce(combined).unwrap_or_default(),
-            settled_ms: seen.iter().map(|writes| writes.settled_ms).min().unwrap_or(0),
+            since_leader_change_ms: seen
+                .iter()
+                .map(|writes| writes.since_leader_change_ms)
+                .min()
+                .unwrap_or(0),
             writers: writers.into_iter().collect(),
         }
     }
@@ -76,7 +80,7 @@ impl<'a> Topic<'a> {
     fn is_silent(&self, writes: &EventTiming) -> bool {
         let reported_ms = writes.span_ms.saturating_mul(REPORTED_SPANS);
         is_steady(writes)
-            && writes.idle_ms.min(self.settled_ms) > max_wait_ms(writes)
+            && writes.idle_ms.min(self.since_leader_change_ms) > max_wait_ms(writes)
             && writes.idle_ms < reported_ms.min(SILENCE_REPORTED_MS_MAX)
     }
 

@@ -70,7 +70,7 @@ fn writes(hosts: &[EventTiming]) -> TopicWrites {
     TopicWrites {
         topic: "logs".into(),
         timing: *hosts.iter().min_by_key(|host| host.idle_ms).expect("a host"),
-        settled_ms: i64::MAX,
+        since_leader_change_ms: i64::MAX,
         writers: hosts.iter().enumerate().map(writer).collect(),
         has_untracked_writers: false,
     }
@@ -201,7 +201,7 @@ fn only_a_steady_writer_that_stops_is_silent() {
     let reports_with = |hosts: &[EventTiming]| vec![report_of_writes(writes(hosts))];
     let stopped = every(1, HOUR, 70);
     let running = every(1, HOUR, 0);
-    let failed_over = TopicWrites { settled_ms: 5_000, ..writes(&[stopped]) };
+    let failed_over = TopicWrites { since_leader_change_ms: 5_000, ..writes(&[stopped]) };
     let untracked = TopicWrites { has_untracked_writers: true, ..writes(&[stopped, running]) };
     let refused = refusing(refusal(ErrorCode::MessageTooLarge, every(1, 70, 0)));
     let cases: [Case; 16] = [

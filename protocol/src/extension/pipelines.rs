@@ -120,7 +120,7 @@ messages! {
         /// The writes of all clients together.
         timing: EventTiming,
         /// The time since the last leader change in any of its partitions; 0 while one has none.
-        settled_ms: i64,
+        since_leader_change_ms: i64,
         /// The clients that have written it.
         writers: Vec<Writer>,
         /// True if the broker lacked the memory to track some of those clients.

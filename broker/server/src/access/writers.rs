@@ -151,7 +151,7 @@ impl TopicWriters {
         TopicWrites {
             topic: topic.name.to_string(),
             timing: self.all.read(now),
-            settled_ms: now.since(self.leader_changed_at).as_millis() as i64,
+            since_leader_change_ms: now.since(self.leader_changed_at).as_millis() as i64,
             writers: writers.collect(),
             has_untracked_writers: self
                 .untracked_writer_at
