@@ -23,7 +23,7 @@ use super::types::{Member, error_text};
 use super::writer::Writer;
 
 /// The Raft instance and the other components that the controller loop uses.
-pub(crate) struct Components {
+pub(crate) struct RaftComponents {
     pub(crate) raft: Raft,
     pub(crate) state_machine: StateMachine,
     pub(crate) log: LogStore,
@@ -42,7 +42,7 @@ pub(crate) struct Components {
     pub(crate) headroom: u64,
 }
 
-impl Components {
+impl RaftComponents {
     /// Joins the quorum, unless the disk is stale. The returned future repeats the check with
     /// controllers that did not respond, and fails if one of them finds the disk stale.
     pub(crate) async fn begin(

@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
 use super::commit::{Committing, Outcome, commit, confirm, hand_over, outcome_of};
-use super::components::Components;
+use super::components::RaftComponents;
 use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
 use super::inbox::{ControllerInbox, ReplyTo};
@@ -48,7 +48,7 @@ const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Commits the active controller's proposals through Raft, and reports the results to it.
 pub(crate) struct ControllerLoop {
     failure_detector: FailureDetector,
-    pub(crate) components: Components,
+    pub(crate) components: RaftComponents,
     deps: Deps,
     node: NodeId,
     submissions: mpsc::Receiver<Submission<ReplyTo>>,
@@ -88,7 +88,7 @@ enum Role {
 impl ControllerLoop {
     /// Creates the loop and its handle.
     pub(crate) fn new(
-        components: Components,
+        components: RaftComponents,
         options: &RaftOptions,
         deps: Deps,
     ) -> (RaftHost, Self) {

@@ -17,7 +17,7 @@ use storage::dir::DirectoryId;
 use super::adopted::Adopted;
 use super::check_quorum::Contact;
 use super::clocks::Clocks;
-use super::components::{Components, initialize};
+use super::components::{RaftComponents, initialize};
 use super::confirmed::Confirmations;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
@@ -106,7 +106,7 @@ struct IncomingSnapshot {
 
 /// Creates the receiver, which answers other members.
 pub(crate) fn new(
-    components: &Components,
+    components: &RaftComponents,
     options: &RaftOptions,
     deps: &Deps,
     inbox: &ControllerInbox,

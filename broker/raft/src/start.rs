@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::addresses::Addresses;
 use super::check_quorum::Contact;
-use super::components::Components;
+use super::components::RaftComponents;
 use super::confirmed::Confirmations;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
 use super::host::RaftHost;
@@ -180,7 +180,7 @@ pub(crate) async fn open(
             return Err(StartError::Failed(reason.to_string()));
         }
     };
-    let components = Components {
+    let components = RaftComponents {
         members: Arc::new(Members::new(raft.clone(), addresses.clone(), deps.platform.clock)),
         raft,
         state_machine,

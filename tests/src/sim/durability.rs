@@ -28,7 +28,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::checkpoints::recovery_points;
 use super::decisions::broken_rule;
-use super::guaranteed::{Guarantee, Guaranteed, markers};
+use super::guaranteed::{Guarantee, GuaranteedData, markers};
 use super::history::Event;
 use super::plan::METRICS;
 use super::replicas::out_of_sync;
@@ -66,7 +66,7 @@ struct State {
 
 #[derive(Default)]
 struct Watched {
-    guaranteed: Guaranteed,
+    guaranteed: GuaranteedData,
     logs: SavedLogs,
     /// The replicas that had all the guaranteed data when they were last read.
     complete: BTreeSet<NodeId>,

@@ -13,7 +13,7 @@ use super::saved::{Fact, SavedLog};
 
 /// The data that every replica of a partition must keep.
 #[derive(Default)]
-pub(super) struct Guaranteed {
+pub(super) struct GuaranteedData {
     /// The records that were acknowledged with `acks=all`.
     pub(super) records: BTreeMap<Offset, Guarantee>,
     /// The offset of the last commit that a group coordinator has returned to a client.
@@ -35,7 +35,7 @@ pub(super) struct Guarantee {
     pub(super) until: Option<Duration>,
 }
 
-impl Guaranteed {
+impl GuaranteedData {
     /// Requires an acknowledged record, unless a client has asked to delete it since it was sent.
     /// The acknowledgement of a retry can arrive long after those of later records.
     pub(super) fn require(&mut self, offset: Offset, guarantee: Guarantee) {
@@ -151,19 +151,19 @@ mod tests {
     const EARLIER: Duration = Duration::from_secs(9);
     const LATER: Duration = Duration::from_secs(11);
 
-    fn acknowledge(guaranteed: &mut Guaranteed, offset: i64, sent: Duration) {
+    fn acknowledge(guaranteed: &mut GuaranteedData, offset: i64, sent: Duration) {
         let record_id = RecordId { writer: 0, number: 0 };
         guaranteed.require(Offset(offset), Guarantee { record_id, sent, until: None });
     }
 
-    fn required(guaranteed: &Guaranteed) -> Vec<i64> {
+    fn required(guaranteed: &GuaranteedData) -> Vec<i64> {
         guaranteed.records.keys().map(|offset| offset.get()).collect()
     }
 
     #[test]
     fn a_deletion_releases_the_same_records_whenever_they_are_acknowledged() {
         for acknowledged_early in 0..=4 {
-            let mut guaranteed = Guaranteed::default();
+            let mut guaranteed = GuaranteedData::default();
             for offset in 0..acknowledged_early {
                 acknowledge(&mut guaranteed, offset, EARLIER);
             }
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_deletion_releases_no_record_that_is_sent_after_it() {
-        let mut guaranteed = Guaranteed::default();
+        let mut guaranteed = GuaranteedData::default();
         guaranteed.release(Offset(2), REQUESTED_AT);
         acknowledge(&mut guaranteed, 0, LATER);
         assert_eq!(required(&guaranteed), [0]);

@@ -48,7 +48,7 @@ struct PendingVerification {
 }
 
 /// The result of one comparison.
-struct Evaluation {
+struct ComparisonOutcome {
     step: VerificationStep,
     /// True if the log still has the evidence of damage.
     is_suspect: bool,
@@ -170,7 +170,7 @@ impl ReplicaVerifier {
         hosted: &HostedPartition,
         complete: &[NodeId],
         peer_ranges: &PeerRanges,
-    ) -> Option<Evaluation> {
+    ) -> Option<ComparisonOutcome> {
         let unverified_reason = hosted.unverified_reason()?;
         let node = &self.replication.node;
         let dirs = &self.replication.partitions.dirs;
@@ -225,7 +225,7 @@ impl ReplicaVerifier {
                  accept the loss with an unclean election"
             );
         }
-        Some(Evaluation { step, is_suspect: comparison.is_suspect })
+        Some(ComparisonOutcome { step, is_suspect: comparison.is_suspect })
     }
 
     /// Raises the leader epoch of the schema registry's topic, so that the schema ids in its lost

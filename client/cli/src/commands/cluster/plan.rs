@@ -100,7 +100,7 @@ impl Plan {
             );
             return Err(Failure::usage(what).advise("raise --brokers, or lower --replicas"));
         }
-        let mut calculation = Calculation::default();
+        let mut calculation = SizingSteps::default();
         let cluster = self.totals(&mut calculation, brokers);
         let replicas = self.per_broker(&mut calculation, &cluster);
         if self.store.has_store {
@@ -128,7 +128,7 @@ impl Plan {
     }
 
     /// Computes the figures of the whole cluster.
-    fn totals(&self, calculation: &mut Calculation, brokers: u16) -> Totals {
+    fn totals(&self, calculation: &mut SizingSteps, brokers: u16) -> Totals {
         let Self {
             records_per_second: rate, record_size, compression_ratio: ratio, replicas, ..
         } = *self;
@@ -188,7 +188,7 @@ impl Plan {
     }
 
     /// Computes the figures of one broker after another has failed. Returns its number of replicas.
-    fn per_broker(&self, calculation: &mut Calculation, totals: &Totals) -> Amount {
+    fn per_broker(&self, calculation: &mut SizingSteps, totals: &Totals) -> Amount {
         let Totals { write, partitions, stored, serving, storing } = *totals;
         let factor = f64::from(self.replicas);
         let consumers = f64::from(self.consumers);
@@ -236,7 +236,7 @@ impl Plan {
     /// Computes the speed that the disks of one broker need.
     fn disk_speed(
         &self,
-        calculation: &mut Calculation,
+        calculation: &mut SizingSteps,
         totals: &Totals,
         replicas: Amount,
         inbound: Amount,
@@ -285,7 +285,7 @@ impl Totals {
 
 /// The steps of the calculation.
 #[derive(Default)]
-struct Calculation {
+struct SizingSteps {
     steps: Vec<Step>,
 }
 
@@ -295,7 +295,7 @@ struct Step {
     formula: String,
 }
 
-impl Calculation {
+impl SizingSteps {
     /// Records a step, and returns its result.
     fn step(&mut self, quantity: &'static str, amount: Amount, formula: String) -> Amount {
         self.steps.push(Step { quantity, amount, formula });

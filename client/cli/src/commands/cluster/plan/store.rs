@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{Amount, Calculation, MIB, Plan, SEGMENT_BYTES, Totals, Unit, positive};
+use super::{Amount, MIB, Plan, SEGMENT_BYTES, SizingSteps, Totals, Unit, positive};
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::counted;
@@ -53,7 +53,7 @@ impl Plan {
     /// Computes the figures with a store, and the prices with and without it.
     pub(super) fn with_store(
         &self,
-        calculation: &mut Calculation,
+        calculation: &mut SizingSteps,
         totals: &Totals,
         brokers: u16,
     ) -> Result<(), Failure> {
@@ -97,7 +97,7 @@ impl Plan {
     /// a month, and a leader reads it before its records are offloaded.
     fn checks(
         &self,
-        calculation: &mut Calculation,
+        calculation: &mut SizingSteps,
         totals: &Totals,
         local_retention: Option<Duration>,
     ) -> Amount {
@@ -119,7 +119,7 @@ impl Plan {
     /// roll after a quarter of that time.
     fn local_disk(
         &self,
-        calculation: &mut Calculation,
+        calculation: &mut SizingSteps,
         totals: &Totals,
         local_retention: Duration,
     ) -> Amount {
@@ -136,7 +136,7 @@ impl Plan {
 /// Computes the requests of a month that write or list. Reads cost far less, and consumers that
 /// keep up cause none.
 fn requests(
-    calculation: &mut Calculation,
+    calculation: &mut SizingSteps,
     totals: &Totals,
     brokers: u16,
     local_retention: Option<Duration>,
