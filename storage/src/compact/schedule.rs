@@ -102,7 +102,8 @@ impl DirtyRange {
                 range.clean_bytes += segment.bytes;
                 continue;
             }
-            if segment.base < up_to {
+            // An empty range may lie inside a segment.
+            if from < up_to && segment.base < up_to {
                 range.dirty_bytes += segment.bytes;
                 range.overdue |= age(segment.first_timestamp) > policy.lag_ms_max;
             }
@@ -197,6 +198,14 @@ mod tests {
         assert_eq!(dirty_range(10, 5, 9000, &POLICY).dirty_bytes, 0);
         let slow = Policy { lag_ms_min: 1500, ..POLICY };
         assert_eq!(dirty_range(10, 40, 4000, &slow).up_to, Offset(20), "2999 is 1001 ms old");
+    }
+
+    /// Regression: such a log needed compaction again and again, although no pass could read it.
+    #[test]
+    fn an_excluded_segment_is_not_dirty_even_if_it_contains_the_cleaner_point() {
+        assert_eq!(dirty_range(15, 18, 9000, &POLICY).dirty_bytes, 0, "undecided");
+        let slow = Policy { lag_ms_min: 1500, ..POLICY };
+        assert_eq!(dirty_range(15, 40, 2000, &slow).dirty_bytes, 0, "recent");
     }
 
     #[test]
