@@ -186,10 +186,10 @@ impl<T: Clone> Journal<T> {
     }
 
     /// Returns whether the journal of the last process has entries for the log in this directory.
-    /// This blocks.
-    pub fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> bool {
+    /// This blocks, and fails if the directory exists but cannot be listed.
+    pub fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> io::Result<bool> {
         let replay = lock(&self.replay).clone();
-        replay.is_some_and(|replay| replay.has_entries_for(disk, partition_dir))
+        replay.map_or(Ok(false), |replay| replay.has_entries_for(disk, partition_dir))
     }
 
     /// Applies the journal of the last process, if there is one, to the log in this directory.

@@ -26,6 +26,7 @@ use super::{LogId, file_name};
 use crate::checkpoint::partition_metadata;
 use crate::disk::{AnyDisk, Disk, DiskFile, OpenMode, if_exists, read_exact_at};
 use crate::files::OpenFiles;
+use crate::log::suspect;
 use crate::segment::name::{FileKind, FileName, FileState};
 
 /// The number of adjacent entries that one write restores.
@@ -68,8 +69,7 @@ struct Contents {
 pub(crate) struct Replayed {
     /// The offset below which all records were durable.
     pub(crate) durable: Offset,
-    /// True if the log has used a journal that is now damaged, if its entries do not fit its
-    /// segments, or if it has lost the id that would find them.
+    /// True if the log has used a journal that is now damaged.
     pub(crate) is_incomplete: bool,
 }
 
@@ -107,13 +107,13 @@ impl Replay {
     }
 
     /// Returns whether any entry belongs to the partition in `partition_dir`.
-    pub(super) fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> bool {
-        for file in disk.list(partition_dir).unwrap_or_default() {
+    pub(super) fn has_entries_for(&self, disk: &AnyDisk, partition_dir: &Path) -> io::Result<bool> {
+        for file in if_exists(disk.list(partition_dir))?.unwrap_or_default() {
             if LogId::parse(&file.name).is_some_and(|id| self.logs.contains_key(&id)) {
-                return true;
+                return Ok(true);
             }
         }
-        false
+        Ok(false)
     }
 
     /// Restores the segments in a partition's directory, and revokes the log's id if it has
@@ -140,7 +140,8 @@ impl Replay {
         let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
         if ids.is_empty() && self.may_have_unclaimed_entries(disk, partition_dir) {
             tracing::error!(directory = %partition_dir.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
-            replayed.is_incomplete = true;
+            // Once the log has a new id, a later replay cannot tell that it had lost one.
+            suspect::mark_end(disk, partition_dir)?;
         }
         for id in &ids {
             let Some(entries) = self.logs.get(id) else { continue };
@@ -151,16 +152,22 @@ impl Replay {
                 disk.remove_file(&id.path(partition_dir))?;
                 continue;
             }
-            if self.restore(files, partition_dir, &base_offsets, entries)? {
+            let fits = self.restore(files, partition_dir, &base_offsets, entries)?;
+            if fits {
                 for entry in entries {
                     replayed.durable = replayed.durable.max(entry.extent.end);
                 }
             } else {
                 tracing::warn!(directory = %partition_dir.display(), "the journal does not fit a segment, and is not applied to it");
-                replayed.is_incomplete = true;
+            }
+            // Retention deletes only segments that have a successor.
+            let is_beyond_segments =
+                |entry: &Entry| base_offsets.last() < Some(&entry.extent.segment);
+            if !fits || entries.iter().any(is_beyond_segments) {
+                // Once the id is revoked, a later replay cannot tell that records are missing.
+                suspect::mark_end(disk, partition_dir)?;
             }
             // The restored bytes are synced, so the entries are not needed after another crash.
-            // A later replay then cannot tell that they did not fit.
             id.revoke(disk, partition_dir)?;
         }
         Ok(replayed)

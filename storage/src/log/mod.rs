@@ -65,7 +65,7 @@ mod retention;
 mod salvage;
 mod scan;
 mod sealed;
-mod suspect;
+pub(crate) mod suspect;
 mod tail_snapshot;
 mod timestamps;
 mod truncate;

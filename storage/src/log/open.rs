@@ -19,7 +19,7 @@ use super::journaling::Journaling;
 use super::listing::{FoundSegment, Listing, prepare};
 use super::open_error::OpenError;
 use super::recover::{Lost, Recovered, Recovery};
-use super::{Log, LogConfig, LogOffsets, Unsynced};
+use super::{Log, LogConfig, LogOffsets, Unsynced, suspect};
 use crate::checkpoint::{Malformed, lines};
 use crate::disk::{
     AnyDisk, Disk, OpenMode, WriteFileError, if_exists, is_resource_exhausted, read_exact_at,
@@ -245,7 +245,7 @@ impl Loader<'_> {
         let lost = self.lost(first, end);
         if let Some(lost) = lost {
             log.mark_suspect(lost.from)?;
-        } else if self.replayed.is_incomplete {
+        } else if self.replayed.is_incomplete || listing.suspects.contains(&suspect::UNKNOWN_END) {
             // The journal may have had later records, so the log may end too early.
             log.mark_suspect(log.offsets.end)?;
         }

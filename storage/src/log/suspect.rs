@@ -16,6 +16,9 @@ use crate::segment::{Access, Segment};
 
 const SUFFIX: &str = ".suspect";
 
+/// The offset of a marker that was written before the log's end was known. It stands for that end.
+pub(super) const UNKNOWN_END: Offset = Offset(i64::MAX);
+
 /// Returns the offset in the name of such a file.
 pub(super) fn parse(name: &str) -> Option<Offset> {
     name.strip_suffix(SUFFIX)?.parse().ok().map(Offset)
@@ -34,6 +37,11 @@ pub(super) fn mark(
     *known = Some(from);
     disk.open(&dir.join(format!("{:020}{SUFFIX}", from.get())), OpenMode::Create)?;
     disk.sync_dir(dir)
+}
+
+/// Records durably that a log which is not open yet may end too early.
+pub(crate) fn mark_end(disk: &AnyDisk, dir: &Path) -> io::Result<()> {
+    mark(disk, dir, &mut None, UNKNOWN_END)
 }
 
 impl Log {

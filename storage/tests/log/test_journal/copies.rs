@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use protocol::ids::Offset;
 use storage::disk::{Disk, MemDisk, read_file, write_file};
 use storage::journal::{DIR_NAME, LogId};
+use storage::log::Log;
 
 use super::{LOGS, Machine, partition, records, seeds};
 use crate::support::mem_disk;
@@ -141,4 +142,46 @@ fn mixed_copies_get_no_entry_that_was_written_for_other_bytes() {
             assert!(found.iter().all(was_written), "{what}: log {at} has a foreign record");
         }
     }
+}
+
+/// Regression: the entries were revoked before the marker was durable, so a second start trusted
+/// the log.
+#[test]
+fn a_log_that_does_not_fit_its_entries_is_suspect_after_a_crash_during_the_start() {
+    let suspects = |machine: &mut Machine| {
+        let process = machine.start().expect("it starts");
+        Vec::from_iter(process.logs.iter().map(Log::suspect_from))
+    };
+    let mut affected = 0;
+    for number in 0..300 {
+        let (mut machine, earlier, later) = history(number);
+        let has_recreated_log = machine.topics != Some([0; LOGS]);
+        if has_recreated_log {
+            continue;
+        }
+        // The segments are older than the journal, so its entries would leave a hole.
+        let mixed_copy = || {
+            let segments = earlier.only(|path| !is_id(path) && !is_journal(path));
+            disk_with(segments.chain(later.only(|path| is_id(path) || is_journal(path))))
+        };
+        machine.disk = mixed_copy();
+        let expected = suspects(&mut machine);
+        if expected.iter().all(Option::is_none) {
+            continue;
+        }
+        affected += 1;
+        for step in 1.. {
+            machine.disk = mixed_copy();
+            machine.disk.cut_power_after(step);
+            if machine.start().is_ok() {
+                break;
+            }
+            machine.disk.kill();
+            assert_eq!(suspects(&mut machine), expected, "history {number}, step {step}");
+        }
+        if affected == 3 {
+            return;
+        }
+    }
+    panic!("only {affected} histories have entries that do not fit");
 }

@@ -2,6 +2,8 @@
 
 use std::fs;
 use std::ops::Range;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -126,20 +128,51 @@ async fn a_copy_over_an_earlier_copy_has_the_values_of_the_later_one() {
     assert_eq!(values(&broker).await, expected);
 }
 
-#[tokio::test]
-async fn partitions_that_are_moved_by_hand_after_a_crash_keep_their_records() {
-    let root = tempfile::tempdir().expect("a directory");
-    let [from, to] = ["a", "b"].map(|name| root.path().join(name));
+/// Returns a killed broker whose partitions were all moved from one log dir in `root` to the other,
+/// and the segments whose records only the journal of the first one has.
+async fn moved_after_a_crash(root: &Path) -> (Sapwood, TopicName, Vec<PathBuf>) {
+    let [from, to] = ["a", "b"].map(|name| root.join(name));
     let broker = Sapwood::start_with(|properties| {
         properties.set("log.dirs", &format!("{},{}", from.display(), to.display()));
     });
-    let (mut broker, topic) = fill_and_kill(broker.expect("a broker")).await;
+    let (broker, topic) = fill_and_kill(broker.expect("a broker")).await;
+    let mut segments = Vec::new();
     for name in (0..PARTITIONS).map(|index| format!("logs-{index}")) {
         // Only a checkpoint writes the epochs. Until then, a power cut may empty the segment.
         if from.join(&name).exists() && !from.join(&name).join("leader-epoch-checkpoint").exists() {
-            fs::write(from.join(&name).join("00000000000000000000.log"), "").expect("the segment");
             fs::rename(from.join(&name), to.join(&name)).expect("the directory");
+            let segment = to.join(&name).join("00000000000000000000.log");
+            fs::write(&segment, "").expect("the segment");
+            segments.push(segment);
         }
+    }
+    (broker, topic, segments)
+}
+
+#[tokio::test]
+async fn partitions_that_are_moved_by_hand_after_a_crash_keep_their_records() {
+    let root = tempfile::tempdir().expect("a directory");
+    let (mut broker, topic, _) = moved_after_a_crash(root.path()).await;
+    broker.restart().expect("the broker starts");
+    assert_complete(&broker, &topic).await;
+}
+
+/// Regression: the journal was discarded, because the logs that needed it were in another log dir.
+#[tokio::test]
+async fn moved_partitions_keep_their_records_if_they_cannot_be_opened_at_first() {
+    let root = tempfile::tempdir().expect("a directory");
+    let (mut broker, topic, segments) = moved_after_a_crash(root.path()).await;
+    // Unlike a missing permission, a dangling link also keeps root from opening a file.
+    for segment in &segments {
+        fs::remove_file(segment).expect("the segment");
+        symlink(root.path().join("unmounted/segment"), segment).expect("the link");
+    }
+    broker.restart().expect("the broker starts");
+    broker.stop().expect("a clean shutdown");
+
+    for segment in &segments {
+        fs::remove_file(segment).expect("the link");
+        fs::write(segment, "").expect("the segment");
     }
     broker.restart().expect("the broker starts");
     assert_complete(&broker, &topic).await;

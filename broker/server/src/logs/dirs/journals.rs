@@ -1,8 +1,10 @@
 //! The journals of the log dirs, at the start of the broker.
 
+use std::io;
 use std::sync::Weak;
 
 use platform::Platform;
+use protocol::ids::TopicPartition;
 use storage::dir::{self, OpenError};
 use storage::journal::{self, Limits};
 
@@ -37,13 +39,29 @@ pub(super) fn open(
 }
 
 impl LogDirs {
+    /// Returns the log dir whose journal must be replayed for a partition in `dir`. That is another
+    /// one if an operator has moved the partition since the crash. Blocks.
+    pub(super) fn journal_dir(
+        &self,
+        dir: &LogDir,
+        partition: &TopicPartition,
+    ) -> io::Result<LogDirId> {
+        let path = dir.store.partition_path(partition);
+        for other in self.iter() {
+            if other.id != dir.id && other.journal.has_entries_for(dir.store.disk(), &path)? {
+                return Ok(other.id);
+            }
+        }
+        Ok(dir.id)
+    }
+
     /// Removes the journal of the last process, unless a log that could not be opened may still
     /// need it. Until then, each log of the dir syncs its own files. Blocks.
     pub(crate) fn finish_replay(&self, log_dir: LogDirId) {
         let LogDir { store: dir, journal, .. } = &self[log_dir];
         if journal.is_replaying()
             && dir.health().failure().is_none()
-            && self.to_open_again().iter().all(|found| found.log_dir != log_dir)
+            && !self.is_replay_pending(log_dir)
             && let Err(error) = journal.discard(dir)
         {
             // Full and failing disks are reported where records are written.

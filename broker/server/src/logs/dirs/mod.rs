@@ -322,16 +322,14 @@ impl LogDirs {
 
     fn open_log(
         &self,
-        LogDir { store: dir, journal, .. }: &LogDir,
+        dir: &LogDir,
         config: LogConfig,
         opening: OpenContext,
         partition: &TopicPartition,
     ) -> Result<Log, OpenError> {
-        let path = dir.partition_path(partition);
-        // An operator may have moved the partition to another log dir since the crash.
-        let mut others = self.dirs.iter().filter(|other| other.path() != dir.path());
-        let origin = others.find(|other| other.journal.has_entries_for(dir.disk(), &path));
-        let journal = (origin.map_or(journal, |origin| &origin.journal), LogId(self.random.seed()));
+        let path = dir.store.partition_path(partition);
+        let journal_dir = self.journal_dir(dir, partition)?;
+        let journal = (&self[journal_dir].journal, LogId(self.random.seed()));
         let (log, recovery) = Log::open_journaled(&self.files, &path, config, opening, journal)?;
         if let Some(truncation) = &recovery.truncated {
             tracing::warn!(%partition, ?truncation, end = log.end_offset().get(), "truncated a log that was not closed cleanly");
@@ -354,6 +352,7 @@ impl LogDirs {
             let path = dir.path().to_owned();
             if dir.health().failure().is_none()
                 && are_all_logs_open(*id)
+                && !self.is_replay_pending(*id)
                 && let Err(error) = journal.discard(dir).and_then(|()| dir.close(broker_epoch))
             {
                 tracing::warn!(log_dir = %path.display(), %error, "cannot mark the log dir as closed; the next start will recover it");

@@ -10,6 +10,8 @@ use super::{FoundLog, LogDirs};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unopened {
     pub(super) log_dir: LogDirId,
+    /// The log dir whose journal may have its entries, or `None` if that could be any.
+    journal_dir: Option<LogDirId>,
     /// True if the error came from the disk or the system, so that a retry may succeed. A damaged
     /// log stays damaged.
     is_transient: bool,
@@ -21,8 +23,24 @@ impl LogDirs {
     pub(super) fn record_unopened(&self, found: &FoundLog, error: &OpenError) {
         let is_transient = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
         let is_damaged = !matches!(error, OpenError::Io(_) | OpenError::OldFormat { .. });
-        let entry = Unopened { log_dir: found.log_dir, is_transient, is_damaged };
+        let journal_dir = self.journal_dir(&self[found.log_dir], &found.partition).ok();
+        let entry = Unopened { log_dir: found.log_dir, journal_dir, is_transient, is_damaged };
         self.unopened.lock().insert(found.partition.clone(), entry);
+    }
+
+    /// Returns whether a log that will be retried may need the journal that the last process has
+    /// left in this dir.
+    pub(super) fn is_replay_pending(&self, log_dir: LogDirId) -> bool {
+        if !self[log_dir].journal.is_replaying() {
+            return false;
+        }
+        for entry in self.unopened.lock().values() {
+            let may_have_entries = entry.journal_dir.is_none_or(|dir| dir == log_dir);
+            if entry.is_transient && (entry.log_dir == log_dir || may_have_entries) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Returns all logs that could not be opened.
@@ -64,7 +82,7 @@ impl LogDirs {
     pub(crate) fn mark_unopened(&self, partition: &TopicPartition, log_dir: LogDirId) {
         self.unopened.lock().insert(
             partition.clone(),
-            Unopened { log_dir, is_transient: false, is_damaged: false },
+            Unopened { log_dir, journal_dir: None, is_transient: false, is_damaged: false },
         );
     }
 
