@@ -127,6 +127,7 @@ pub(super) fn complete(request: &CompleteHandovers, draft: &mut Draft) -> Result
             // The cancellation bumps the partition epoch, which ends the seal.
             set_successor(key, None, draft);
             // A reassignment tries again after a heartbeat, and a full disk with its next report.
+            // An election fails, and is not repeated.
             draft.postpone(topic_id, index);
             continue;
         };

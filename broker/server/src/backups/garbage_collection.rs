@@ -2,9 +2,10 @@
 //! others. No other code deletes remote segments and incremental segments.
 //!
 //! Retention and the deletion of a topic only remove remote segments from the metadata. Their
-//! objects stay until the backups that refer to them have expired, and are then deleted here. The
-//! delay thus depends on `remote.backup.keep.ms` and `remote.gc.interval.ms`. A backup with a wrong
-//! checksum keeps no object.
+//! objects stay until the backups that refer to them have expired, and are then deleted here. That
+//! is `remote.backup.keep.ms`, plus up to one incremental series and one `remote.gc.interval.ms`,
+//! after the log start offset has passed an object's *last* record. A backup with a wrong checksum
+//! keeps no object.
 //!
 //! It is a mark-and-sweep collector, whose roots are the metadata and the backups. Leaders upload
 //! and the backup coordinator takes backups while it runs, so its steps must keep their order:
@@ -38,6 +39,8 @@
 //!
 //! One case is not covered: a former backup coordinator may still be writing a backup whose
 //! generation precedes those of this one. That backup may refer to objects that step 6 deletes.
+//! The store cannot fence its PUT, which may even take effect after it has timed out. A restore
+//! refuses such a backup as incomplete, and those of the new backup coordinator are newer.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};

@@ -233,7 +233,8 @@ fn advance_all(
 }
 
 /// Asks the controller to move these leaderships (step 5). The partitions stay sealed if that
-/// fails, because the request may still take effect. The next iteration repeats it.
+/// fails, because the request may still take effect. The next iteration repeats it for those
+/// whose successor has caught up. The others wait for it once more, with a new time limit.
 async fn request_completion(replication: &Replication, partitions: Vec<SealedPartition>) {
     let node = &replication.node;
     let request = CompleteHandovers { id: node.id, epoch: node.epoch(), partitions };
