@@ -21,7 +21,7 @@ use storage::disk::{AnyDisk, Disk, read_file, write_file};
 use uuid::Uuid;
 
 /// The file in the metadata dir that stores the bootstrap metadata until the first start.
-const FILE_NAME: &str = "sapwood-first-users";
+const FILE_NAME: &str = "sapwood-bootstrap-metadata";
 
 /// The version of that file's format. Version 0 has no feature levels.
 const VERSION: u8 = 1;
@@ -85,7 +85,7 @@ impl BootstrapMetadata {
 
     /// Reads the bootstrap metadata from a metadata dir.
     pub(super) fn read(disk: &AnyDisk, dir: &Path) -> Result<Self, OpenError> {
-        let operation = "read sapwood-first-users";
+        let operation = "read sapwood-bootstrap-metadata";
         let failed = |error| OpenError::Io { path: dir.into(), operation, error };
         let bytes = match read_file(disk, &dir.join(FILE_NAME)) {
             Ok(bytes) => bytes,
