@@ -37,10 +37,10 @@ impl RaftHost {
         };
         let began = Instant::now();
         loop {
-            let introduced = self.local.introduced();
-            let introduced = introduced.iter().filter(|peer| options.names(&peer.endpoints));
+            let known_peers = self.local.known_peers();
+            let known_peers = known_peers.iter().filter(|peer| options.names(&peer.endpoints));
             let answered = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-            let others: Vec<&NodeInfo> = answered.chain(introduced).collect();
+            let others: Vec<&NodeInfo> = answered.chain(known_peers).collect();
             if let Some(reason) = foreign_controller(me, &members, &others) {
                 return Err(StartError::OtherControllers(reason));
             }

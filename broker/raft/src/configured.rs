@@ -31,7 +31,7 @@ pub struct JoinOptions {
     pub role: QuorumRole,
 }
 
-/// The introductions of the controllers in the configuration.
+/// The node infos of the controllers in the configuration.
 pub(crate) type Answers<'a> = Vec<(&'a ConfiguredController, Result<NodeInfo, String>)>;
 
 pub(crate) fn address(at: &[Endpoint]) -> String {

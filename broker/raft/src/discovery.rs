@@ -36,7 +36,7 @@ use super::network::MessageClass;
 use super::start_error::StartError;
 use super::types::Member;
 
-/// The timeout for another controller's introduction.
+/// The timeout for a handshake with another controller.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The timeout for joining, during which the active controller sends the whole log.
@@ -68,7 +68,7 @@ impl RaftHost {
         veto: BoxFuture<'static, Option<String>>,
     ) -> Result<(), StartError> {
         let mut is_participating = self.is_participating.clone();
-        let mut me = self.unless_stopped(self.local.introduction().await).await?;
+        let mut me = self.unless_stopped(self.local.node_info().await).await?;
         // Run both at once, so that an unresponsive machine delays the start only once.
         let pending = self.call_all(&me, options);
         let checked = async { is_participating.wait_for(|yes| *yes).await.map(drop) };
@@ -104,7 +104,7 @@ impl RaftHost {
                 return Ok(());
             }
             sleep(RETRY_DELAY).await;
-            me = self.unless_stopped(self.local.introduction().await).await?;
+            me = self.unless_stopped(self.local.node_info().await).await?;
             answers = self.call_all(&me, options).await;
         }
     }
@@ -118,15 +118,15 @@ impl RaftHost {
         }
     }
 
-    /// Asks every other controller in the configuration for its introduction.
+    /// Asks every other controller in the configuration for its node info.
     pub(crate) async fn call_all<'a>(
         &self,
         me: &NodeInfo,
         options: &'a JoinOptions,
     ) -> Answers<'a> {
-        let introduce = |named| async move { (named, self.request_introduction(named).await) };
+        let handshake = |named| async move { (named, self.request_node_info(named).await) };
         let others = options.controllers.iter().filter(|named| named.id != Some(me.node_id));
-        join_all(others.map(introduce)).await
+        join_all(others.map(handshake)).await
     }
 
     /// Keeps this node's entry in the membership up to date, until the host stops.
@@ -136,7 +136,7 @@ impl RaftHost {
         let mut failed_checks = 0;
         let has_joined = || self.has_joined.load(Ordering::Acquire);
         while let (Ok(Some((member, votes))), Ok(me)) =
-            (self.local.membership_entry().await, self.local.introduction().await)
+            (self.local.membership_entry().await, self.local.node_info().await)
         {
             // If the configuration lists a controller with its id, the address comes from there,
             // not from the log.
@@ -214,18 +214,18 @@ impl RaftHost {
         Err(refusals.join("; "))
     }
 
-    async fn request_introduction(&self, named: &ConfiguredController) -> Result<NodeInfo, String> {
-        let me = self.local.introduction().await?;
+    async fn request_node_info(&self, named: &ConfiguredController) -> Result<NodeInfo, String> {
+        let me = self.local.node_info().await?;
         // A standalone node with an authorizer would refuse its own anonymous connection.
         if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
             return Ok(me);
         }
-        let message = Message::Introduce(me);
+        let message = Message::Handshake(me);
         match self
             .call_at(&named.endpoints, MessageClass::Requests, &message, ANSWER_WAIT_MAX)
             .await?
         {
-            Response::Introduced(introduction) => Ok(introduction),
+            Response::Handshake(node_info) => Ok(node_info),
             _ => Err("unexpected response".into()),
         }
     }
@@ -260,7 +260,7 @@ impl RaftHost {
     /// host stops.
     #[boxed]
     pub async fn fetch_relayed_messages(self: Arc<Self>, options: &JoinOptions) {
-        let Ok(me) = self.local.introduction().await else { return };
+        let Ok(me) = self.local.node_info().await else { return };
         let mut quorum = self.quorum.clone();
         // Dropping this future aborts the tasks.
         let mut fetching = JoinSet::new();

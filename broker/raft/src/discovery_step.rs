@@ -1,5 +1,5 @@
 //! The result of [discovery](super::discovery): the next step of a node that is not a member yet,
-//! given the introductions of the others.
+//! given the node infos of the others.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use super::configured::{ConfiguredController, JoinOptions, address};
 use super::message::NodeInfo;
 use super::types::Member;
 
-/// The next step after the controllers were asked for their introductions.
+/// The next step after the controllers were asked for their node infos.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DiscoveryStep {
     /// All have answered, and none has a log: this node creates the cluster, with these voters.
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
+    fn a_controller_configured_without_an_id_is_identified_by_its_node_info() {
         let without_id = || ConfiguredController { id: None, endpoints: Vec::new().into() };
         let next_step = |me: i32, others: &[i32]| {
             let options = options(others.iter().map(|_| without_id()).collect());

@@ -46,8 +46,8 @@ pub(crate) enum Message {
     TransferLeader(TransferLeaderRequest<Types>),
     /// Submits a metadata request to the active controller.
     Submit(Submit),
-    /// Introduces the sender, and asks for the receiver's introduction. Needs no directory id.
-    Introduce(NodeInfo),
+    /// Exchanges the node infos of the sender and the receiver. Needs no directory id.
+    Handshake(NodeInfo),
     /// Asks to add a node, or to update its entry. Needs no directory id.
     Join(JoinRequest),
     /// Asks to remove a member. Needs no directory id.
@@ -112,7 +112,7 @@ pub(crate) struct RelayedMessage {
     pub(crate) bytes: Vec<u8>,
 }
 
-/// A controller's introduction.
+/// The identity and state that a controller reports in a handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodeInfo {
     /// `node.id`.
@@ -200,8 +200,8 @@ pub(crate) enum Response {
     Campaigning,
     /// To `Submit`.
     Submitted(Submitted),
-    /// To `Introduce`.
-    Introduced(NodeInfo),
+    /// To `Handshake`.
+    Handshake(NodeInfo),
     /// To `Describe`: this node's view of the quorum.
     Described(QuorumInfo),
     /// To `GetConfirmedState`.
@@ -220,7 +220,7 @@ enums! {
         3 => SnapshotChunk(it),
         4 => TransferLeader(it),
         5 => Submit(it),
-        6 => Introduce(it),
+        6 => Handshake(it),
         7 => Join(it),
         8 => Describe,
         9 => Leave(it),
@@ -246,7 +246,7 @@ enums! {
         4 => Campaigning,
         5 => Refused(it),
         6 => Submitted(it),
-        7 => Introduced(it),
+        7 => Handshake(it),
         8 => Described(it),
         9 => JoinedAsObserver(it),
         10 => Redirect(it),
@@ -283,7 +283,7 @@ impl Message {
     pub(crate) const fn needs_no_receiver_id(&self) -> bool {
         matches!(
             self,
-            Self::Introduce(_)
+            Self::Handshake(_)
                 | Self::Join(_)
                 | Self::Leave(_)
                 | Self::Fetch(_)
@@ -399,7 +399,7 @@ mod tests {
             AppendEntriesRequest { vote, prev_log_id: Some(last), entries, leader_commit: None };
         let meta = SnapshotMeta { last_log_id: Some(last), ..SnapshotMeta::default() };
         let chunk = SnapshotChunk { vote, meta, at: 9, bytes: [4, 5].into(), is_last: true };
-        let introduction = NodeInfo {
+        let node_info = NodeInfo {
             node_id: NodeId(3),
             directory_id: dir(3),
             cluster_id: Some("ours".into()),
@@ -412,8 +412,8 @@ mod tests {
         let relayed = RelayedMessage { number: 5, bytes: vec![6, 7] };
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [
-            Message::Introduce(introduction.clone()),
-            Message::Introduce(NodeInfo { adopted, ..introduction.clone() }),
+            Message::Handshake(node_info.clone()),
+            Message::Handshake(NodeInfo { adopted, ..node_info.clone() }),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
             Message::Join(JoinRequest { directory_id: dir(3), member, role: QuorumRole::VoterNow }),
@@ -449,7 +449,7 @@ mod tests {
             Response::Installed(vote),
             Response::Campaigning,
             Response::Refused("not here".into()),
-            Response::Introduced(introduction),
+            Response::Handshake(node_info),
             Response::JoinedAsObserver("they would be two".into()),
             Response::Redirect(Vec::new()),
             Response::Fetched(Some(relayed)),

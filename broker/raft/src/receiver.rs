@@ -44,15 +44,15 @@ pub(crate) trait LocalMember: Send + Sync {
     /// Stands for election to replace a leader whose process has ended. The other voters then need
     /// not wait for the election timeout.
     fn take_over(&self) -> BoxFuture<'_, Result<(), String>>;
-    /// Returns this node's introduction.
-    fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>>;
+    /// Returns the information that this node sends in a handshake.
+    fn node_info(&self) -> BoxFuture<'_, Result<NodeInfo, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a
     /// member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
     /// Returns the metadata that this node has adopted from Apache Kafka or a backup.
     fn adopted(&self) -> Option<&Adopted>;
-    /// Returns the controllers that have introduced themselves to this node.
-    fn introduced(&self) -> Vec<NodeInfo>;
+    /// Returns the controllers that have sent this node a handshake.
+    fn known_peers(&self) -> Vec<NodeInfo>;
     /// Returns whether the active controller has sent this node entries or a heartbeat within this
     /// time.
     fn has_leader_contact(&self, within: Duration) -> bool;
@@ -60,8 +60,8 @@ pub(crate) trait LocalMember: Send + Sync {
     fn contact(&self) -> &Contact;
 }
 
-/// The maximum number of introductions that are remembered.
-const INTRODUCTIONS_MAX: usize = 64;
+/// The maximum number of peers that are remembered.
+const KNOWN_PEERS_MAX: usize = 64;
 
 /// The maximum size of a snapshot from another node.
 const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
@@ -90,7 +90,7 @@ struct Receiver {
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
     adopted: Option<Arc<Adopted>>,
-    introduced: Mutex<BTreeMap<DirectoryId, NodeInfo>>,
+    known_peers: Mutex<BTreeMap<DirectoryId, NodeInfo>>,
     /// True if this node votes and accepts entries. False until its disk has passed the stale disk
     /// check.
     is_participating: watch::Receiver<bool>,
@@ -135,7 +135,7 @@ pub(crate) fn new(
         confirmations: components.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
         adopted: options.adopted.clone(),
-        introduced: Mutex::default(),
+        known_peers: Mutex::default(),
         is_participating,
         members: Arc::clone(&components.members),
     })
@@ -179,7 +179,7 @@ impl LocalMember for Receiver {
         .boxed()
     }
 
-    fn introduction(&self) -> BoxFuture<'_, Result<NodeInfo, String>> {
+    fn node_info(&self) -> BoxFuture<'_, Result<NodeInfo, String>> {
         async move {
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
@@ -226,8 +226,8 @@ impl LocalMember for Receiver {
         &self.contact
     }
 
-    fn introduced(&self) -> Vec<NodeInfo> {
-        self.introduced.lock().values().cloned().collect()
+    fn known_peers(&self) -> Vec<NodeInfo> {
+        self.known_peers.lock().values().cloned().collect()
     }
 }
 
@@ -273,10 +273,10 @@ impl Receiver {
                 self.confirmations.record(member, confirmed);
                 Response::Accepted
             }
-            Message::Introduce(peer) => {
+            Message::Handshake(peer) => {
                 self.mailboxes.restarted(peer.directory_id);
                 self.remember(peer);
-                Response::Introduced(self.introduction().await?)
+                Response::Handshake(self.node_info().await?)
             }
             Message::CompareClocks(reading) => {
                 Response::ClockOffsets(self.clocks.exchange_reading(self.clock.now(), reading))
@@ -294,9 +294,9 @@ impl Receiver {
     }
 
     fn remember(&self, peer: NodeInfo) {
-        let mut introduced = self.introduced.lock();
-        if introduced.len() < INTRODUCTIONS_MAX {
-            introduced.insert(peer.directory_id, peer);
+        let mut known_peers = self.known_peers.lock();
+        if known_peers.len() < KNOWN_PEERS_MAX {
+            known_peers.insert(peer.directory_id, peer);
         }
     }
 

@@ -210,8 +210,8 @@ impl Client {
                 Err(error) => {
                     let is_out_of_range = error.code() == Some(ErrorCode::OffsetOutOfRange);
                     let position = consumer.position(&topic_partition).filter(|_| is_out_of_range);
-                    let denied = position.map(|offset| (offset, "gets OFFSET_OUT_OF_RANGE"));
-                    self.model.facts().denied.extend(denied);
+                    let missed = position.map(|offset| (offset, "gets OFFSET_OUT_OF_RANGE"));
+                    self.model.facts().missed.extend(missed);
                     return false;
                 }
             }
@@ -236,7 +236,7 @@ impl Client {
             .expected_records(next, is_committed_only)
             .take_while(|(at, _)| *at < offset)
             .last();
-        facts.denied.extend(skipped.map(|(at, _)| (at, "skips a record")));
+        facts.missed.extend(skipped.map(|(at, _)| (at, "skips a record")));
         Ok(())
     }
 

@@ -84,7 +84,7 @@ pub(super) struct Facts {
     /// The records that the share group has received.
     pub(super) shared: BTreeSet<RecordId>,
     /// The offsets that readers did not get, and how. Only a log start beyond them explains that.
-    pub(super) denied: Vec<(Offset, &'static str)>,
+    pub(super) missed: Vec<(Offset, &'static str)>,
     /// The highest log start so far.
     pub(super) start: Offset,
     /// The highest log end so far.
@@ -180,7 +180,7 @@ impl Facts {
             ensure!(is_allowed, "offset {offset} is lost after {age:.1?}, {later} before the end");
         }
         let start = self.start.max(self.released);
-        for (offset, how) in std::mem::take(&mut self.denied) {
+        for (offset, how) in std::mem::take(&mut self.missed) {
             ensure!(offset < start, "a reader {how} at {offset}, but the log starts at {start}");
         }
         Ok(())
@@ -192,7 +192,7 @@ impl Facts {
         self.acknowledged.retain(|offset, _| *offset < remote_end);
         self.start = self.start.min(remote_end);
         self.trimmed = self.trimmed.min(remote_end);
-        self.denied.clear();
+        self.missed.clear();
         self.possible_losses += 1;
     }
 }
