@@ -12,15 +12,15 @@ use protocol::{ConfigOperation, ConfigSource};
 
 use super::broker::BrokerConfig;
 use super::classify::{broker_keys, topic_keys};
+use super::definition::{Class, KeyDefinition, Update};
+use super::definitions::broker_definitions;
 use super::describe::inherited_text;
-use super::group::{GROUP_ROWS, GroupSettings};
+use super::group::{GROUP_DEFINITIONS, GroupSettings};
 use super::layers::{Layers, Overrides};
 use super::listener_limits::ListenerLimits;
 use super::problem::{Problem, Severity};
 use super::removed::REMOVED_TOPIC_KEYS;
-use super::resources::CLIENT_METRICS_ROWS;
-use super::row::{Class, Row, Update};
-use super::rows::broker_rows;
+use super::resources::CLIENT_METRICS_DEFINITIONS;
 use super::suggest;
 use super::synonyms;
 use super::target::Target;
@@ -64,51 +64,60 @@ impl AlterError {
     }
 }
 
-/// Returns the definition ([`Row`]) of `key` for `target`.
-pub fn row(target: Target, key: &str) -> Result<&'static Row, AlterError> {
-    let row = match target {
-        Target::Topic => TopicConfig::row(key).map(|topic| &topic.row),
+/// Returns the definition of `key` for `target`.
+pub fn definition(target: Target, key: &str) -> Result<&'static KeyDefinition, AlterError> {
+    let definition = match target {
+        Target::Topic => TopicConfig::definition(key).map(|topic| &topic.definition),
         Target::Broker | Target::EveryBroker => {
-            broker_rows().get(key).or_else(|| ListenerLimits::row(key))
+            broker_definitions().get(key).or_else(|| ListenerLimits::definition(key))
         }
-        Target::Group => GROUP_ROWS.iter().map(|group| &group.row).find(|row| row.key == key),
-        Target::ClientMetrics => CLIENT_METRICS_ROWS.iter().find(|row| row.key == key),
+        Target::Group => GROUP_DEFINITIONS
+            .iter()
+            .map(|group| &group.definition)
+            .find(|definition| definition.key == key),
+        Target::ClientMetrics => {
+            CLIENT_METRICS_DEFINITIONS.iter().find(|definition| definition.key == key)
+        }
     };
-    row.ok_or_else(|| AlterError::Unknown { key: key.into(), suggestion: suggestion(target, key) })
+    definition
+        .ok_or_else(|| AlterError::Unknown { key: key.into(), suggestion: suggestion(target, key) })
 }
 
 fn suggestion(target: Target, key: &str) -> String {
     match target {
         Target::Topic => suggest::suggestion(key, topic_keys()),
         Target::Broker | Target::EveryBroker => suggest::suggestion(key, broker_keys()),
-        Target::Group => suggest::suggestion(key, GROUP_ROWS.iter().map(|group| group.row.key)),
-        Target::ClientMetrics => {
-            suggest::suggestion(key, CLIENT_METRICS_ROWS.iter().map(|row| row.key))
+        Target::Group => {
+            suggest::suggestion(key, GROUP_DEFINITIONS.iter().map(|group| group.definition.key))
         }
+        Target::ClientMetrics => suggest::suggestion(
+            key,
+            CLIENT_METRICS_DEFINITIONS.iter().map(|definition| definition.key),
+        ),
     }
 }
 
 /// Checks that `key` may be set to `value` for `target`.
 pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
-    let row = row(target, key)?;
-    check_update_mode(target, row)?;
-    row.accepts(value).map_err(|reason| AlterError::Invalid {
+    let definition = definition(target, key)?;
+    check_update_mode(target, definition)?;
+    definition.accepts(value).map_err(|reason| AlterError::Invalid {
         key: key.into(),
-        value: if row.is_sensitive() { "[hidden]".into() } else { value.into() },
+        value: if definition.is_sensitive() { "[hidden]".into() } else { value.into() },
         reason,
     })?;
-    match row.class {
-        Class::Refused(reason) if !row.is_default(value) => {
+    match definition.class {
+        Class::Refused(reason) if !definition.is_default(value) => {
             Err(AlterError::Refused { key: key.into(), value: value.into(), reason })
         }
         _ => Ok(()),
     }
 }
 
-fn check_update_mode(target: Target, row: &Row) -> Result<(), AlterError> {
-    let place = match (target, row.update) {
+fn check_update_mode(target: Target, definition: &KeyDefinition) -> Result<(), AlterError> {
+    let place = match (target, definition.update) {
         (Target::Broker | Target::EveryBroker, Update::ReadOnly) => {
-            match synonyms::primary_of(row.key) {
+            match synonyms::primary_of(definition.key) {
                 Some(primary) => format!("while the broker runs. Use {primary} instead"),
                 None => "while the broker runs".into(),
             }
@@ -116,7 +125,7 @@ fn check_update_mode(target: Target, row: &Row) -> Result<(), AlterError> {
         (Target::EveryBroker, Update::PerBroker) => "for all brokers at once".into(),
         _ => return Ok(()),
     };
-    Err(AlterError::NotAlterable { key: row.key.into(), place })
+    Err(AlterError::NotAlterable { key: definition.key.into(), place })
 }
 
 /// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send
@@ -218,8 +227,8 @@ pub fn apply(
         }
         return Ok(None);
     }
-    let row = row(target, key)?;
-    check_update_mode(target, row)?;
+    let definition = definition(target, key)?;
+    check_update_mode(target, definition)?;
     let value = value.unwrap_or_default();
     let list = match operation {
         ConfigOperation::Delete => return Ok(None),
@@ -227,8 +236,8 @@ pub fn apply(
             check(target, key, value)?;
             return Ok(Some(value.trim().into()));
         }
-        ConfigOperation::Append | ConfigOperation::Subtract if row.kind != Kind::List => {
-            return Err(AlterError::NotAList { key: key.into(), kind: row.kind.name() });
+        ConfigOperation::Append | ConfigOperation::Subtract if definition.kind != Kind::List => {
+            return Err(AlterError::NotAList { key: key.into(), kind: definition.kind.name() });
         }
         // The result would reveal the provided value.
         ConfigOperation::Append | ConfigOperation::Subtract
@@ -238,8 +247,10 @@ pub fn apply(
             return Err(AlterError::NotAlterable { key: key.into(), place: place.into() });
         }
         ConfigOperation::Append | ConfigOperation::Subtract => {
-            let now = current
-                .map_or_else(|| inherited_text(layers, target, row.key), |text| Some(text.into()));
+            let now = current.map_or_else(
+                || inherited_text(layers, target, definition.key),
+                |text| Some(text.into()),
+            );
             combined(&now.unwrap_or_default(), operation, value)
         }
     };

@@ -8,16 +8,16 @@ use client::warnings::Advertised;
 use protocol::cordon;
 
 use super::cluster::Cluster;
+use super::definitions::{
+    Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Queues,
+    Remote, Replication, Schemas, Telemetry, Tls, Topics, Transactions, Zookeeper,
+};
 use super::group::GroupSettings;
 use super::layers::Layers;
 use super::listener_tls::{HTTP, check_controllers, of_registry};
 use super::listeners::ListenerName;
 use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
-use super::rows::{
-    Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Queues,
-    Remote, Replication, Schemas, Telemetry, Tls, Topics, Transactions, Zookeeper,
-};
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";

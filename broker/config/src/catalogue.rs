@@ -1,16 +1,16 @@
-//! The catalogue: all keys of all resources, each with its definition (a [`Row`]).
+//! The catalogue: all keys of all resources, each with its [`KeyDefinition`].
 //!
 //! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides
-//! it. Removed keys have no row; [`RemovedKey`] says what to write instead.
+//! it. Removed keys have no definition; [`RemovedKey`] says what to write instead.
 
 use super::classify::{KeyKind, broker_keys, classify};
-use super::group::GROUP_ROWS;
-use super::resources::CLIENT_METRICS_ROWS;
-use super::row::{Row, Update};
-use super::rows::SECTIONS;
+use super::definition::{KeyDefinition, Update};
+use super::definitions::SECTIONS;
+use super::group::GROUP_DEFINITIONS;
+use super::resources::CLIENT_METRICS_DEFINITIONS;
 use super::suggest;
 use super::synonyms;
-use super::topic::TOPIC_ROWS;
+use super::topic::TOPIC_DEFINITIONS;
 use super::value::Kind;
 
 pub use super::environment::variable;
@@ -37,56 +37,59 @@ pub struct Page {
     pub owner: Owner,
     /// The chapter of `docs/reference/configuration.md` that describes the key.
     pub chapter: &'static str,
-    /// The row of the key.
-    pub row: &'static Row,
+    /// The definition of the key.
+    pub definition: &'static KeyDefinition,
     /// For a topic or group key, the broker key that provides its default. For a broker key, the
     /// topic key that overrides it.
     pub counterpart: Option<&'static str>,
 }
 
-/// Returns a page for every key that has a row: broker keys first, then topic, group and client
-/// metrics keys.
+/// Returns a page for every key that has a definition: broker keys first, then topic, group and
+/// client metrics keys.
 pub fn pages() -> impl Iterator<Item = Page> {
     let broker = SECTIONS.iter().flat_map(|section| {
-        section.rows.iter().map(|row| Page {
+        section.definitions.iter().map(|definition| Page {
             owner: Owner::Broker,
             chapter: section.title,
-            row,
-            counterpart: topic_key(row.key),
+            definition,
+            counterpart: topic_key(definition.key),
         })
     });
-    let topic = TOPIC_ROWS.iter().map(|topic| Page {
+    let topic = TOPIC_DEFINITIONS.iter().map(|topic| Page {
         owner: Owner::Topic,
         chapter: "Topic keys",
-        row: &topic.row,
+        definition: &topic.definition,
         counterpart: topic.broker_key,
     });
-    let group = GROUP_ROWS.iter().map(|group| Page {
+    let group = GROUP_DEFINITIONS.iter().map(|group| Page {
         owner: Owner::Group,
         chapter: "Group keys",
-        row: &group.row,
+        definition: &group.definition,
         counterpart: group.broker_key,
     });
-    let metrics = CLIENT_METRICS_ROWS.iter().map(|row| Page {
+    let metrics = CLIENT_METRICS_DEFINITIONS.iter().map(|definition| Page {
         owner: Owner::ClientMetrics,
         chapter: "Client metrics",
-        row,
+        definition,
         counterpart: None,
     });
     broker.chain(topic).chain(group).chain(metrics)
 }
 
 fn topic_key(broker_key: &str) -> Option<&'static str> {
-    TOPIC_ROWS.iter().find(|topic| topic.broker_key == Some(broker_key)).map(|topic| topic.row.key)
+    TOPIC_DEFINITIONS
+        .iter()
+        .find(|topic| topic.broker_key == Some(broker_key))
+        .map(|topic| topic.definition.key)
 }
 
 /// Returns the pages of a key; none if the key is unknown. `listener.name.<listener>.<key>` has the
 /// page of `<key>`.
 pub fn find(key: &str) -> Vec<Page> {
-    let named: Vec<Page> = pages().filter(|page| page.row.key == key).collect();
+    let named: Vec<Page> = pages().filter(|page| page.definition.key == key).collect();
     match classify(key) {
-        KeyKind::Listener(row) if named.is_empty() => {
-            pages().filter(|page| page.row.key == row.key).collect()
+        KeyKind::Listener(definition) if named.is_empty() => {
+            pages().filter(|page| page.definition.key == definition.key).collect()
         }
         _ => named,
     }
@@ -94,7 +97,7 @@ pub fn find(key: &str) -> Vec<Page> {
 
 /// Returns a sentence that suggests known keys similar to an unknown one.
 pub fn suggestion(key: &str) -> String {
-    let others = pages().filter(|page| page.owner != Owner::Broker).map(|page| page.row.key);
+    let others = pages().filter(|page| page.owner != Owner::Broker).map(|page| page.definition.key);
     suggest::suggestion(key, broker_keys().chain(others))
 }
 
@@ -102,18 +105,19 @@ impl Page {
     /// Returns the unit of the value; `None` if it is not a number or has no unit.
     pub fn unit(&self) -> Option<&'static str> {
         // Kafka puts the unit at the end of the name.
-        let row = self.row;
-        let is_number = matches!(row.kind, Kind::Int | Kind::Long | Kind::Short | Kind::Double);
-        let ends = |tail: &str| row.key.ends_with(tail);
+        let definition = self.definition;
+        let is_number =
+            matches!(definition.kind, Kind::Int | Kind::Long | Kind::Short | Kind::Double);
+        let ends = |tail: &str| definition.key.ends_with(tail);
         match () {
             () if !is_number => None,
-            () if row.doc.contains("in bytes per second") => Some("bytes per second"),
+            () if definition.doc.contains("in bytes per second") => Some("bytes per second"),
             () if ends(".ms") => Some("milliseconds"),
             () if ends(".seconds") || ends(".secs") => Some("seconds"),
             () if ends(".minutes") => Some("minutes"),
             () if ends(".hours") => Some("hours"),
-            () if ends(".bytes") || row.doc.contains("in bytes") => Some("bytes"),
-            () if row.doc.contains("in milliseconds") => Some("milliseconds"),
+            () if ends(".bytes") || definition.doc.contains("in bytes") => Some("bytes"),
+            () if definition.doc.contains("in milliseconds") => Some("milliseconds"),
             () => None,
         }
     }
@@ -123,13 +127,13 @@ impl Page {
         if self.owner != Owner::Broker {
             return Vec::new();
         }
-        let same = synonyms::of(self.row.key);
-        same.iter().map(|synonym| synonym.key).filter(|key| *key != self.row.key).collect()
+        let same = synonyms::of(self.definition.key);
+        same.iter().map(|synonym| synonym.key).filter(|key| *key != self.definition.key).collect()
     }
 
     /// Returns how the value can be changed, as a phrase that completes "It can be changed ...".
     pub fn changed(&self) -> &'static str {
-        match (self.owner, self.row.update) {
+        match (self.owner, self.definition.update) {
             (Owner::Topic, _) => "at run time, for one topic",
             (Owner::Group, _) => "at run time, for one group",
             (Owner::ClientMetrics, _) => "at run time, for one subscription",
@@ -149,20 +153,23 @@ mod tests {
         let owners: Vec<Owner> = find("compression.type").iter().map(|page| page.owner).collect();
         assert_eq!(owners, [Owner::Broker, Owner::Topic]);
         assert_eq!(find("log.retention.ms")[0].counterpart, Some("retention.ms"));
-        assert_eq!(find("listener.name.outside.ssl.key.password")[0].row.key, "ssl.key.password");
+        assert_eq!(
+            find("listener.name.outside.ssl.key.password")[0].definition.key,
+            "ssl.key.password"
+        );
         assert!(find("no.such.key").is_empty());
     }
 
     #[test]
     fn units_match_the_descriptions() {
         for page in pages() {
-            let doc = page.row.doc;
+            let doc = page.definition.doc;
             for unit in ["milliseconds", "seconds", "minutes", "hours", "bytes per second"] {
                 let names_unit = doc.contains(&format!(" in {unit}"));
                 assert!(
                     !names_unit || page.unit() == Some(unit),
                     "the description of {} says {unit}",
-                    page.row.key
+                    page.definition.key
                 );
             }
         }
@@ -171,9 +178,11 @@ mod tests {
     #[test]
     fn durations_have_a_unit() {
         for page in pages().filter(|page| page.unit().is_none()) {
-            let time = page.row.doc.starts_with(" The interval") || page.row.doc.contains(" time ");
-            let is_number = !matches!(page.row.kind, Kind::Boolean | Kind::String | Kind::List);
-            assert!(!(time && is_number), "{} has no unit", page.row.key);
+            let time = page.definition.doc.starts_with(" The interval")
+                || page.definition.doc.contains(" time ");
+            let is_number =
+                !matches!(page.definition.kind, Kind::Boolean | Kind::String | Kind::List);
+            assert!(!(time && is_number), "{} has no unit", page.definition.key);
         }
     }
 }

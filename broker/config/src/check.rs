@@ -1,7 +1,7 @@
 //! The valid values of a key, beyond its type.
 //!
-//! A check is data, not a closure, so that one row can both reject an invalid value and describe
-//! the valid ones in `docs/reference/configuration.md`.
+//! A check is data, not a closure, so that one definition can both reject an invalid value and
+//! describe the valid ones in `docs/reference/configuration.md`.
 
 use super::offset_reset::OffsetReset;
 use super::value::{Kind, Value, members};

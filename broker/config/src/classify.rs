@@ -1,19 +1,19 @@
 //! Classifies the keys in a broker's configuration.
 
-use super::group::GROUP_ROWS;
+use super::definition::KeyDefinition;
+use super::definitions::broker_definitions;
+use super::group::GROUP_DEFINITIONS;
 use super::removed::{RemovedKey, removed};
-use super::resources::{CLIENT_METRICS_ROWS, QUOTA_KEYS};
-use super::row::Row;
-use super::rows::broker_rows;
-use super::topic::{TOPIC_ROWS, TopicConfig};
+use super::resources::{CLIENT_METRICS_DEFINITIONS, QUOTA_KEYS};
+use super::topic::{TOPIC_DEFINITIONS, TopicConfig};
 
 /// The kind of a key in a broker's configuration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum KeyKind {
     /// A broker key.
-    Broker(&'static Row),
+    Broker(&'static KeyDefinition),
     /// A broker key for one listener: `listener.name.<listener>.<key>`.
-    Listener(&'static Row),
+    Listener(&'static KeyDefinition),
     /// A key of a remote storage plug-in, which has its own prefix.
     Plugin,
     /// A key that Kafka has removed.
@@ -28,19 +28,19 @@ pub(crate) enum KeyKind {
 
 /// Returns the kind of a key in a broker's configuration.
 pub(crate) fn classify(key: &str) -> KeyKind {
-    if let Some(row) = broker_rows().get(key) {
-        return KeyKind::Broker(row);
+    if let Some(definition) = broker_definitions().get(key) {
+        return KeyKind::Broker(definition);
     }
     if let Some(removed) = removed(key) {
         return KeyKind::Removed(removed);
     }
-    if let Some(row) = listener_key(key).and_then(longest_suffix) {
-        return KeyKind::Listener(row);
+    if let Some(definition) = listener_key(key).and_then(longest_suffix) {
+        return KeyKind::Listener(definition);
     }
     if key.starts_with("rsm.config.") || key.starts_with("rlmm.config.") {
         return KeyKind::Plugin;
     }
-    if let Some(topic) = TopicConfig::row(key) {
+    if let Some(topic) = TopicConfig::definition(key) {
         return KeyKind::Topic(topic.broker_key);
     }
     other_resource(key).map_or(KeyKind::Unknown, KeyKind::OtherResource)
@@ -50,16 +50,16 @@ fn listener_key(key: &str) -> Option<&str> {
     key.strip_prefix("listener.name.")?.split_once('.').map(|(_, key)| key)
 }
 
-/// Finds the row of a listener's key. The key may begin with a SASL mechanism: the row of both
-/// `sasl.jaas.config` and `plain.sasl.jaas.config` is `sasl.jaas.config`.
-fn longest_suffix(key: &str) -> Option<&'static Row> {
-    broker_rows().get(key).or_else(|| broker_rows().get(key.split_once('.')?.1))
+/// Finds the definition of a listener's key. The key may begin with a SASL mechanism: the
+/// definition of both `sasl.jaas.config` and `plain.sasl.jaas.config` is `sasl.jaas.config`.
+fn longest_suffix(key: &str) -> Option<&'static KeyDefinition> {
+    broker_definitions().get(key).or_else(|| broker_definitions().get(key.split_once('.')?.1))
 }
 
 fn other_resource(key: &str) -> Option<&'static str> {
-    if GROUP_ROWS.iter().any(|group| group.row.key == key) {
+    if GROUP_DEFINITIONS.iter().any(|group| group.definition.key == key) {
         Some("a group")
-    } else if CLIENT_METRICS_ROWS.iter().any(|row| row.key == key) {
+    } else if CLIENT_METRICS_DEFINITIONS.iter().any(|definition| definition.key == key) {
         Some("a client metrics subscription")
     } else if QUOTA_KEYS.contains(&key) {
         Some("a client quota")
@@ -72,10 +72,10 @@ fn other_resource(key: &str) -> Option<&'static str> {
 
 /// Returns all broker keys, for suggestions.
 pub(crate) fn broker_keys() -> impl Iterator<Item = &'static str> {
-    broker_rows().keys().copied()
+    broker_definitions().keys().copied()
 }
 
 /// Returns all topic keys, for suggestions.
 pub(crate) fn topic_keys() -> impl Iterator<Item = &'static str> {
-    TOPIC_ROWS.iter().map(|topic| topic.row.key)
+    TOPIC_DEFINITIONS.iter().map(|topic| topic.definition.key)
 }

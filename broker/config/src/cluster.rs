@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use client::sasl::Login;
 use protocol::ids::NodeId;
 
+use super::definitions::{Controller, Log, Network, Node, Tls};
 use super::listener::Listener;
 use super::listener_limits::ListenerLimits;
 use super::listener_tls;
@@ -19,7 +20,6 @@ use super::logins;
 use super::problem::Problem;
 use super::quorum::Voter;
 use super::reader::Reader;
-use super::rows::{Controller, Log, Network, Node, Tls};
 
 /// Settings that are derived from several keys.
 #[derive(Clone, Debug, PartialEq)]

@@ -9,16 +9,16 @@
 
 use protocol::ConfigSource;
 
-use super::group::GROUP_ROWS;
+use super::definition::{InheritedDefinition, KeyDefinition, Update};
+use super::definitions::{SECTIONS, broker_definitions};
+use super::group::GROUP_DEFINITIONS;
 use super::layers::{Layers, Overrides};
 use super::listener_limits::ListenerLimits;
-use super::resources::CLIENT_METRICS_ROWS;
-use super::row::{InheritedRow, Row, Update};
-use super::rows::{SECTIONS, broker_rows};
+use super::resources::CLIENT_METRICS_DEFINITIONS;
 use super::synonyms::{self, Synonym};
 use super::target::Target;
 use super::topic::{
-    EARLY_DELETION, TOPIC_ROWS, TopicConfig, inherits_cleanup_policy, inherits_retention,
+    EARLY_DELETION, TOPIC_DEFINITIONS, TopicConfig, inherits_cleanup_policy, inherits_retention,
 };
 use super::value::Kind;
 
@@ -62,34 +62,40 @@ pub struct DescribedSynonym {
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
     let empty_layers = Layers::default();
     let inherits = inherits_retention(overrides);
-    let describe = |key: &'static InheritedRow| {
-        let is_withheld = match key.row.key {
+    let describe = |key: &'static InheritedDefinition| {
+        let is_withheld = match key.definition.key {
             "cleanup.policy" => !inherits_cleanup_policy(overrides),
             other => !inherits && EARLY_DELETION.contains(&other),
         };
         let layers = if is_withheld { &empty_layers } else { layers };
-        let own = overrides.value(key.row.key);
-        inherited(layers, &key.row, key.broker_key, own, ConfigSource::Topic)
+        let own = overrides.value(key.definition.key);
+        inherited(layers, &key.definition, key.broker_key, own, ConfigSource::Topic)
     };
-    TOPIC_ROWS.iter().map(describe).collect()
+    TOPIC_DEFINITIONS.iter().map(describe).collect()
 }
 
 /// Returns all keys of a group with these overrides.
 pub fn group(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    let describe = |key: &'static InheritedRow| {
-        let own = overrides.value(key.row.key);
-        inherited(layers, &key.row, key.broker_key, own, ConfigSource::Group)
+    let describe = |key: &'static InheritedDefinition| {
+        let own = overrides.value(key.definition.key);
+        inherited(layers, &key.definition, key.broker_key, own, ConfigSource::Group)
     };
-    GROUP_ROWS.iter().map(describe).collect()
+    GROUP_DEFINITIONS.iter().map(describe).collect()
 }
 
 /// Returns all keys of a client metrics subscription with these overrides.
 pub fn client_metrics(overrides: &impl Overrides) -> Vec<Described> {
     let empty_layers = Layers::default();
-    let describe = |row: &'static Row| {
-        inherited(&empty_layers, row, None, overrides.value(row.key), ConfigSource::ClientMetrics)
+    let describe = |definition: &'static KeyDefinition| {
+        inherited(
+            &empty_layers,
+            definition,
+            None,
+            overrides.value(definition.key),
+            ConfigSource::ClientMetrics,
+        )
     };
-    CLIENT_METRICS_ROWS.iter().map(describe).collect()
+    CLIENT_METRICS_DEFINITIONS.iter().map(describe).collect()
 }
 
 /// The keys that Kafka describes only while they are set. Cruise Control assumes that an operator
@@ -102,59 +108,66 @@ const THROTTLES: [&str; 3] = [
 
 /// Returns all keys of this broker, except for the throttles that are not set.
 pub fn broker(layers: &Layers) -> Vec<Described> {
-    let is_shown = |row: &&Row| !THROTTLES.contains(&row.key) || layers.get(row.key).is_some();
-    let rows = SECTIONS.iter().flat_map(|section| section.rows).filter(is_shown);
+    let is_shown = |definition: &&KeyDefinition| {
+        !THROTTLES.contains(&definition.key) || layers.get(definition.key).is_some()
+    };
+    let definitions = SECTIONS.iter().flat_map(|section| section.definitions).filter(is_shown);
     let limits = layers.dynamic_keys().filter_map(|key| {
         let (value, source) = layers.get(key)?;
         listener_limit(key, value, source)
     });
-    rows.map(|row| broker_key(layers, row)).chain(limits).collect()
+    definitions.map(|definition| broker_key(layers, definition)).chain(limits).collect()
 }
 
 /// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are
 /// included, as in Kafka.
 pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
-    let set = |row: &'static Row| {
-        let value = default.value(row.key)?;
+    let set = |definition: &'static KeyDefinition| {
+        let value = default.value(definition.key)?;
         let source = ConfigSource::AllBrokers;
-        let own = shown(row, row.key, value, source);
-        Some(described(row, own.value.clone(), source, vec![own]))
+        let own = shown(definition, definition.key, value, source);
+        Some(described(definition, own.value.clone(), source, vec![own]))
     };
     let limit = |key: &str| listener_limit(key, default.value(key)?, ConfigSource::AllBrokers);
-    let rows = SECTIONS.iter().flat_map(|section| section.rows);
-    rows.filter_map(set).chain(default.keys().filter_map(limit)).collect()
+    let definitions = SECTIONS.iter().flat_map(|section| section.definitions);
+    definitions.filter_map(set).chain(default.keys().filter_map(limit)).collect()
 }
 
 /// Describes a key, if it is a limit of one listener.
 fn listener_limit(key: &str, value: &str, source: ConfigSource) -> Option<Described> {
-    let general = described(ListenerLimits::row(key)?, Some(value.into()), source, Vec::new());
+    let general =
+        described(ListenerLimits::definition(key)?, Some(value.into()), source, Vec::new());
     Some(Described { prefixed_name: Some(key.into()), ..general })
 }
 
 /// Returns the value that `target` inherits for a key if it has no override.
 pub fn inherited_text(layers: &Layers, target: Target, key: &'static str) -> Option<String> {
-    let (row, broker_key) = match target {
-        Target::Topic => TopicConfig::row(key).map(|topic| (&topic.row, topic.broker_key))?,
-        Target::Group => GROUP_ROWS
+    let (definition, broker_key) = match target {
+        Target::Topic => {
+            TopicConfig::definition(key).map(|topic| (&topic.definition, topic.broker_key))?
+        }
+        Target::Group => GROUP_DEFINITIONS
             .iter()
-            .find(|group| group.row.key == key)
-            .map(|group| (&group.row, group.broker_key))?,
-        Target::Broker | Target::EveryBroker => (broker_rows().get(key)?, Some(key)),
-        Target::ClientMetrics => (CLIENT_METRICS_ROWS.iter().find(|row| row.key == key)?, None),
+            .find(|group| group.definition.key == key)
+            .map(|group| (&group.definition, group.broker_key))?,
+        Target::Broker | Target::EveryBroker => (broker_definitions().get(key)?, Some(key)),
+        Target::ClientMetrics => {
+            (CLIENT_METRICS_DEFINITIONS.iter().find(|definition| definition.key == key)?, None)
+        }
     };
-    text_without_own(layers, row, broker_key)
+    text_without_own(layers, definition, broker_key)
 }
 
 fn text_without_own(
     layers: &Layers,
-    row: &Row,
+    definition: &KeyDefinition,
     broker_key: Option<&'static str>,
 ) -> Option<String> {
-    let Some(broker_key) = broker_key else { return row.default.map(str::to_owned) };
+    let Some(broker_key) = broker_key else { return definition.default.map(str::to_owned) };
     let synonyms = synonyms::of(broker_key);
     let set = |synonym: &Synonym| layers.get(synonym.key).map(|(text, _)| synonym.converted(text));
     let default = |synonym: &Synonym| {
-        broker_rows().get(synonym.key)?.default.map(|text| synonym.converted(text))
+        broker_definitions().get(synonym.key)?.default.map(|text| synonym.converted(text))
     };
     synonyms.iter().find_map(set).or_else(|| synonyms.iter().find_map(default))
 }
@@ -162,33 +175,34 @@ fn text_without_own(
 /// Describes a key that inherits from a broker key if it is not set.
 fn inherited(
     layers: &Layers,
-    row: &'static Row,
+    definition: &'static KeyDefinition,
     broker_key: Option<&'static str>,
     own: Option<&str>,
     own_source: ConfigSource,
 ) -> Described {
     let mut all: Vec<DescribedSynonym> =
-        own.map(|text| shown(row, row.key, text, own_source)).into_iter().collect();
+        own.map(|text| shown(definition, definition.key, text, own_source)).into_iter().collect();
     all.extend(broker_key.into_iter().flat_map(|key| all_values(layers, key)));
     let value = match own {
         Some(text) => Some(text.to_owned()),
-        None => text_without_own(layers, row, broker_key),
+        None => text_without_own(layers, definition, broker_key),
     };
     let source = all.first().map_or(ConfigSource::Default, |synonym| synonym.source);
-    described(row, value.filter(|_| !row.is_sensitive()), source, all)
+    described(definition, value.filter(|_| !definition.is_sensitive()), source, all)
 }
 
-fn broker_key(layers: &Layers, row: &'static Row) -> Described {
+fn broker_key(layers: &Layers, definition: &'static KeyDefinition) -> Described {
     // As in Kafka: leave out synonyms that take precedence over the key itself, and all synonyms if
     // the key itself has no value.
-    let mut synonyms = all_values(layers, row.key);
-    let own = synonyms.iter().position(|synonym| synonym.name == row.key);
+    let mut synonyms = all_values(layers, definition.key);
+    let own = synonyms.iter().position(|synonym| synonym.name == definition.key);
     synonyms.drain(..own.unwrap_or(synonyms.len()));
     let source = synonyms.first().map_or(ConfigSource::Default, |synonym| synonym.source);
-    let value = layers.get(row.key).map(|(text, _)| text.trim()).or(row.default);
-    let is_sensitive = row.is_sensitive() || layers.template(row.key, source).is_some();
+    let value = layers.get(definition.key).map(|(text, _)| text.trim()).or(definition.default);
+    let is_sensitive =
+        definition.is_sensitive() || layers.template(definition.key, source).is_some();
     let value = value.filter(|_| !is_sensitive).map(str::to_owned);
-    Described { is_sensitive, ..described(row, value, source, synonyms) }
+    Described { is_sensitive, ..described(definition, value, source, synonyms) }
 }
 
 /// Returns all values of a broker key and its synonyms in order of precedence: by source, then the
@@ -200,42 +214,55 @@ fn all_values(layers: &Layers, key: &'static str) -> Vec<DescribedSynonym> {
         for name in &names {
             let set = layers.all(name.key).find(|(_, found)| *found == source);
             all.extend(
-                set.zip(broker_rows().get(name.key))
-                    .map(|((text, _), row)| shown(row, name.key, text, source)),
+                set.zip(broker_definitions().get(name.key))
+                    .map(|((text, _), definition)| shown(definition, name.key, text, source)),
             );
         }
     }
     for provided in all.iter_mut().filter(|one| layers.template(one.name, one.source).is_some()) {
         provided.value = None;
     }
-    for row in names.iter().filter_map(|name| broker_rows().get(name.key)) {
-        all.extend(row.default.map(|text| shown(row, row.key, text, ConfigSource::Default)));
+    for definition in names.iter().filter_map(|name| broker_definitions().get(name.key)) {
+        all.extend(
+            definition
+                .default
+                .map(|text| shown(definition, definition.key, text, ConfigSource::Default)),
+        );
     }
     all
 }
 
-fn shown(row: &Row, name: &'static str, text: &str, source: ConfigSource) -> DescribedSynonym {
-    let value = (!row.is_sensitive()).then(|| text.trim().to_owned());
+fn shown(
+    definition: &KeyDefinition,
+    name: &'static str,
+    text: &str,
+    source: ConfigSource,
+) -> DescribedSynonym {
+    let value = (!definition.is_sensitive()).then(|| text.trim().to_owned());
     DescribedSynonym { name, value, source }
 }
 
 fn described(
-    row: &'static Row,
+    definition: &'static KeyDefinition,
     value: Option<String>,
     source: ConfigSource,
     synonyms: Vec<DescribedSynonym>,
 ) -> Described {
     Described {
-        name: row.key,
+        name: definition.key,
         prefixed_name: None,
         value,
         source,
         synonyms,
-        kind: row.kind,
-        is_read_only: row.update == Update::ReadOnly,
-        is_sensitive: row.is_sensitive(),
-        documentation: row.doc.trim(),
-        no_effect: if let crate::Class::NoEffect(reason) = row.class { Some(reason) } else { None },
+        kind: definition.kind,
+        is_read_only: definition.update == Update::ReadOnly,
+        is_sensitive: definition.is_sensitive(),
+        documentation: definition.doc.trim(),
+        no_effect: if let crate::Class::NoEffect(reason) = definition.class {
+            Some(reason)
+        } else {
+            None
+        },
     }
 }
 
@@ -327,7 +354,7 @@ mod tests {
             "\"8\" Static\n  num.partitions=8 Static\n  num.partitions=1 Default"
         );
         assert!(partitions.is_read_only);
-        assert_eq!(broker(&layers).len(), broker_rows().len() - THROTTLES.len());
+        assert_eq!(broker(&layers).len(), broker_definitions().len() - THROTTLES.len());
     }
 
     #[test]

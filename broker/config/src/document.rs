@@ -1,21 +1,21 @@
-//! Generates `docs/reference/configuration.md` from the rows.
+//! Generates `docs/reference/configuration.md` from the definitions.
 //!
 //! A test compares the committed document with this text, so that it cannot become outdated.
 //! To regenerate it: `SAPWOOD_REGENERATE=1 cargo test -p sapwood-config document`.
 
 use std::fmt::Write;
 
-use super::group::GROUP_ROWS;
+use super::definition::{Class, InheritedDefinition, KeyDefinition, Section, Update};
+use super::definitions::SECTIONS;
+use super::group::GROUP_DEFINITIONS;
 use super::problem::Severity;
 use super::removed::REMOVED;
-use super::row::{Class, InheritedRow, Row, Section, Update};
-use super::rows::SECTIONS;
-use super::topic::TOPIC_ROWS;
+use super::topic::TOPIC_DEFINITIONS;
 
 const INTRODUCTION: &str = "\
 # Configuration
 
-*Generated from the tables in `broker/config/src/`: `rows/`, `topic.rs` and `group.rs`. A test fails if this page
+*Generated from the tables in `broker/config/src/`: `definitions/`, `topic.rs` and `group.rs`. A test fails if this page
 differs from them; `SAPWOOD_REGENERATE=1 cargo test -p sapwood-config document` regenerates it.*
 
 Sapwood uses Kafka's configuration keys. None of them is required: without any configuration, the broker is a cluster of
@@ -82,16 +82,17 @@ const REMOVED_KEYS: &str = "
 /// Returns the whole document.
 pub fn document() -> String {
     let mut text = INTRODUCTION.to_owned();
-    for (introduction, owner, rows) in
-        [(TOPICS, "topic", TOPIC_ROWS), (GROUPS, "group", GROUP_ROWS)]
+    for (introduction, owner, definitions) in
+        [(TOPICS, "topic", TOPIC_DEFINITIONS), (GROUPS, "group", GROUP_DEFINITIONS)]
     {
         text.push_str(introduction);
-        let (supported, others): (Vec<_>, Vec<_>) =
-            rows.iter().partition(|inherited| inherited.row.class == Class::Supported);
+        let (supported, others): (Vec<_>, Vec<_>) = definitions
+            .iter()
+            .partition(|inherited| inherited.definition.class == Class::Supported);
         for inherited in supported {
             inherited_paragraph(&mut text, owner, inherited);
         }
-        rest(&mut text, &others.iter().map(|inherited| inherited.row).collect::<Vec<_>>());
+        rest(&mut text, &others.iter().map(|inherited| inherited.definition).collect::<Vec<_>>());
     }
     for section in SECTIONS {
         chapter(&mut text, section);
@@ -110,58 +111,64 @@ pub fn document() -> String {
 
 fn chapter(text: &mut String, section: &Section) {
     let _ = write!(text, "\n## {}\n\n{}\n", section.title, section.about.trim());
-    let (supported, others): (Vec<Row>, Vec<Row>) =
-        section.rows.iter().partition(|row| row.class == Class::Supported);
-    for row in &supported {
-        let _ = write!(text, "\n### `{}`\n\n{}\n\n{}\n", row.key, facts(row), row.doc.trim());
+    let (supported, others): (Vec<KeyDefinition>, Vec<KeyDefinition>) =
+        section.definitions.iter().partition(|definition| definition.class == Class::Supported);
+    for definition in &supported {
+        let _ = write!(
+            text,
+            "\n### `{}`\n\n{}\n\n{}\n",
+            definition.key,
+            facts(definition),
+            definition.doc.trim()
+        );
     }
     rest(text, &others);
 }
 
 /// Appends the section of a key that a topic or a group may set. `owner` says which of the two.
-fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedRow) {
-    let row = &inherited.row;
+fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedDefinition) {
+    let definition = &inherited.definition;
     let default = match inherited.broker_key {
         Some(key) => format!("default: the broker's `{key}`"),
-        None => default_of(row),
+        None => default_of(definition),
     };
     let _ = write!(
         text,
         "\n### `{}` ({owner})\n\n{}; {default}{}\n\n{}\n",
-        row.key,
-        row.kind.name(),
-        range(row),
-        row.doc.trim()
+        definition.key,
+        definition.kind.name(),
+        range(definition),
+        definition.doc.trim()
     );
 }
 
 /// Appends the keys of a chapter that have no effect or are refused, as tables.
-fn rest(text: &mut String, rows: &[Row]) {
-    let no_effect = rows.iter().filter_map(|row| match row.class {
-        Class::NoEffect(reason) => Some((row, reason)),
+fn rest(text: &mut String, definitions: &[KeyDefinition]) {
+    let no_effect = definitions.iter().filter_map(|definition| match definition.class {
+        Class::NoEffect(reason) => Some((definition, reason)),
         _ => None,
     });
     table(text, "Accepted, no effect", no_effect.collect());
-    let refused = rows.iter().filter_map(|row| match row.class {
-        Class::Refused(reason) => Some((row, reason)),
+    let refused = definitions.iter().filter_map(|definition| match definition.class {
+        Class::Refused(reason) => Some((definition, reason)),
         _ => None,
     });
     table(text, "Refused", refused.collect());
 }
 
-fn table(text: &mut String, title: &str, rows: Vec<(&Row, &str)>) {
-    if rows.is_empty() {
+fn table(text: &mut String, title: &str, definitions: Vec<(&KeyDefinition, &str)>) {
+    if definitions.is_empty() {
         return;
     }
     let _ = write!(text, "\n**{title}**\n\n| key | meaning in Kafka | why |\n|---|---|---|\n");
-    for (row, reason) in rows {
-        let doc = row.doc.trim().replace('\n', " ").replace('|', "\\|");
-        let _ = writeln!(text, "| `{}` | {doc} | {reason} |", row.key);
+    for (definition, reason) in definitions {
+        let doc = definition.doc.trim().replace('\n', " ").replace('|', "\\|");
+        let _ = writeln!(text, "| `{}` | {doc} | {reason} |", definition.key);
     }
 }
 
-fn default_of(row: &Row) -> String {
-    match row.default {
+fn default_of(definition: &KeyDefinition) -> String {
+    match definition.default {
         None => "not set by default".to_owned(),
         Some("") => "empty by default".to_owned(),
         Some(text) => format!("default `{text}`"),
@@ -169,19 +176,25 @@ fn default_of(row: &Row) -> String {
 }
 
 /// Returns the type, default, range and update mode in one line.
-fn facts(row: &Row) -> String {
-    let update = match row.update {
+fn facts(definition: &KeyDefinition) -> String {
+    let update = match definition.update {
         Update::ReadOnly => "",
         Update::PerBroker => "; at run time, for one broker",
         Update::ClusterWide => "; at run time",
     };
-    let topic = TOPIC_ROWS.iter().find(|topic| topic.broker_key == Some(row.key));
-    let topic = topic.map(|topic| format!("; topic key `{}`", topic.row.key)).unwrap_or_default();
-    format!("{}; {}{}{update}{topic}", row.kind.name(), default_of(row), range(row))
+    let topic = TOPIC_DEFINITIONS.iter().find(|topic| topic.broker_key == Some(definition.key));
+    let topic =
+        topic.map(|topic| format!("; topic key `{}`", topic.definition.key)).unwrap_or_default();
+    format!(
+        "{}; {}{}{update}{topic}",
+        definition.kind.name(),
+        default_of(definition),
+        range(definition)
+    )
 }
 
-fn range(row: &Row) -> String {
-    match row.check.describe() {
+fn range(definition: &KeyDefinition) -> String {
+    match definition.check.describe() {
         words if words.is_empty() => words,
         words => format!("; {words}"),
     }

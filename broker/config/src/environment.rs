@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn every_key_can_be_set_by_a_variable() {
-        for broker_key in super::super::rows::broker_rows().keys() {
+        for broker_key in super::super::definitions::broker_definitions().keys() {
             assert_eq!(key(&variable(broker_key), "1").as_deref(), Some(*broker_key));
         }
     }

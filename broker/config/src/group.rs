@@ -9,16 +9,16 @@ use protocol::ids::TopicName;
 
 use super::broker::BrokerConfig;
 use super::check::{Check, at_least, between};
+use super::definitions::Queues;
+use super::definitions::reasons::{INLINE_ASSIGNMENT, NO_TAGS, ONE_ASSIGNOR};
 use super::inherited::inherited_keys;
 use super::layers::Overrides;
 use super::offset_reset::OffsetReset;
-use super::rows::Queues;
-use super::rows::reasons::{INLINE_ASSIGNMENT, NO_TAGS, ONE_ASSIGNOR};
 use super::value::{Count, Ms};
 
 inherited_keys! {
     /// The supported keys of a group, typed: the group's overrides, or else the broker's values.
-    GroupSettings, pub(crate) GROUP_ROWS;
+    GroupSettings, pub(crate) GROUP_DEFINITIONS;
 
     /// The time without a heartbeat after which a member is removed from this group, in
     /// milliseconds.

@@ -25,16 +25,16 @@ macro_rules! fixed_text {
         None
     };
     (fixed($text:tt)) => {
-        $crate::row::default_text!($text)
+        $crate::definition::default_text!($text)
     };
 }
 
 /// Defines the keys of a kind of resource: a struct with a typed field for each supported key, and
-/// the list of their rows.
+/// the list of their definitions.
 macro_rules! inherited_keys {
     (
         $(#[doc = $about:expr])+
-        $name:ident, $visibility:vis $rows:ident;
+        $name:ident, $visibility:vis $definitions:ident;
         $(
             $(#[doc = $doc:expr])+
             $field:ident: $type:ty = $key:literal, $check:expr, $inherit:ident $arguments:tt;
@@ -62,27 +62,27 @@ macro_rules! inherited_keys {
         }
 
         /// All of these keys, in the order of `docs/reference/configuration.md`.
-        $visibility const $rows: &[$crate::InheritedRow] = &[
-            $($crate::InheritedRow {
-                row: $crate::Row {
+        $visibility const $definitions: &[$crate::InheritedDefinition] = &[
+            $($crate::InheritedDefinition {
+                definition: $crate::KeyDefinition {
                     key: $key,
                     kind: <$type as $crate::Value>::KIND,
                     default: $crate::inherited::fixed_text!($inherit $arguments),
                     check: $check,
-                    update: $crate::row::CLUSTER_WIDE,
+                    update: $crate::definition::CLUSTER_WIDE,
                     class: $crate::Class::Supported,
                     doc: concat!($($doc),+),
                     field: Some(stringify!($field)),
                 },
                 broker_key: $crate::inherited::broker_key!($inherit $arguments),
             },)*
-            $($crate::InheritedRow {
-                row: $crate::Row {
+            $($crate::InheritedDefinition {
+                definition: $crate::KeyDefinition {
                     key: $no_effect_key,
                     kind: $crate::value::Kind::$no_effect_kind,
                     default: $crate::inherited::fixed_text!($no_effect_inherit $no_effect_arguments),
                     check: $no_effect_check,
-                    update: $crate::row::CLUSTER_WIDE,
+                    update: $crate::definition::CLUSTER_WIDE,
                     class: $crate::Class::NoEffect($no_effect_why),
                     doc: concat!($($no_effect_doc),+),
                     field: None,

@@ -1,8 +1,9 @@
 //! Configuration layers, and their precedence.
 //!
-//! From lowest to highest precedence: the row's default, the file, the environment, `--override`,
-//! the cluster-wide dynamic value, and the dynamic value of this broker. The first four are fixed
-//! when the process starts; the last two come from the metadata log and change while it runs.
+//! From lowest to highest precedence: the definition's default, the file, the environment,
+//! `--override`, the cluster-wide dynamic value, and the dynamic value of this broker. The first
+//! four are fixed when the process starts; the last two come from the metadata log and change while
+//! it runs.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;

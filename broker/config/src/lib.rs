@@ -1,10 +1,10 @@
 //! The configuration: Kafka's own keys, each defined once.
 //!
-//! Every key is one [`row::Row`] in a table under [`rows`]. The row provides the typed field, the
-//! validation, the entry in DescribeConfigs, the paragraph in `docs/reference/configuration.md`,
-//! and whether the key may be altered at run time. The [`row::Class`] of a key says whether it is
-//! supported, accepted without effect, or refused with a reason. An unknown key is an error, and
-//! the message suggests similar keys.
+//! Every key is one [`definition::KeyDefinition`] in a table under [`definitions`]. The definition
+//! provides the typed field, the validation, the entry in DescribeConfigs, the paragraph in
+//! `docs/reference/configuration.md`, and whether the key may be altered at run time. The
+//! [`definition::Class`] of a key says whether it is supported, accepted without effect, or refused
+//! with a reason. An unknown key is an error, and the message suggests similar keys.
 //!
 //! Values come in `layers`: default, file, environment, `--override`, cluster-wide dynamic,
 //! per-broker dynamic. [`BrokerConfig::resolve`] reads them; [`TopicConfig::resolve`] applies a
@@ -17,6 +17,8 @@ pub mod catalogue;
 mod check;
 mod classify;
 mod cluster;
+mod definition;
+pub mod definitions;
 pub mod describe;
 pub mod document;
 mod environment;
@@ -45,8 +47,6 @@ mod removed;
 mod reporters;
 mod resources;
 mod roles;
-mod row;
-pub mod rows;
 mod settings;
 mod sources;
 mod suggest;
@@ -62,6 +62,8 @@ pub use balance::BalanceMode;
 pub use broker::BrokerConfig;
 pub use check::Check;
 pub use cluster::Cluster;
+pub use definition::{Class, InheritedDefinition, KeyDefinition, Section, Update};
+pub use definitions::{Audit, Authorization, ClientAuth, Oauth, Tls};
 pub use grant::{DelegatingKey, Grant};
 pub use group::GroupSettings;
 pub use images::registry::RegistryContainer;
@@ -84,13 +86,11 @@ pub use problem::{ConfigError, Problem, Severity};
 pub use quorum::{BootstrapServers, InitialControllers, Voter, Voters};
 pub use removed::selects_old_format;
 pub use roles::Roles;
-pub use row::{Class, InheritedRow, Row, Section, Update};
-pub use rows::{Audit, Authorization, ClientAuth, Oauth, Tls};
 pub use settings::Settings;
 pub use sources::{Sources, data_directory};
 pub use target::Target;
 pub use throttled::ThrottledReplicas;
-pub use topic::{TOPIC_ROWS, TopicConfig};
+pub use topic::{TOPIC_DEFINITIONS, TopicConfig};
 pub use value::{
     CleanupPolicy, CompressionType, Count, Kind, MessageTimestampType, MinAcks, Minutes, Ms,
     Secret, Value,

@@ -2,10 +2,10 @@
 
 use client::warnings;
 
+use super::definitions::{ClientAuth, Tls};
 use super::listener_limits::ListenerLimits;
 use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;
-use super::rows::{ClientAuth, Tls};
 
 /// A listener, with its settings combined from `listeners`, `advertised.listeners` and the other
 /// listener keys.

@@ -1,10 +1,10 @@
 //! The limits on the connections of one listener (KIP-402, KIP-612). They apply in addition to
 //! those of the broker.
 
+use super::definition::KeyDefinition;
+use super::definitions::broker_definitions;
 use super::listeners::ListenerName;
 use super::reader::Reader;
-use super::row::Row;
-use super::rows::broker_rows;
 
 /// The limits that are set with a listener's prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,11 +18,11 @@ pub struct ListenerLimits {
 impl ListenerLimits {
     pub(crate) const KEYS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
 
-    /// Returns the row of a key such as `listener.name.external.max.connections`, if the key is one
-    /// of these limits.
-    pub(crate) fn row(key: &str) -> Option<&'static Row> {
+    /// Returns the definition of a key such as `listener.name.external.max.connections`, if the key
+    /// is one of these limits.
+    pub(crate) fn definition(key: &str) -> Option<&'static KeyDefinition> {
         let (_, general) = key.strip_prefix("listener.name.")?.split_once('.')?;
-        broker_rows().get(general).filter(|row| Self::KEYS.contains(&row.key))
+        broker_definitions().get(general).filter(|definition| Self::KEYS.contains(&definition.key))
     }
 
     /// Reads the limits of a listener. Their values have been validated.

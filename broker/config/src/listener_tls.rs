@@ -1,11 +1,11 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all
 //! listeners.
 
+use super::definitions::{Authorization, ClientAuth, Controller, Network, Tls};
 use super::listener::Listener;
 use super::listeners::{HttpListener, ListenerName, SecurityProtocol};
 use super::problem::{Problem, Severity};
 use super::reader::Reader;
-use super::rows::{Authorization, ClientAuth, Controller, Network, Tls};
 
 /// Rejects settings for listeners that do not exist, and `ssl.client.auth=required` if no listener
 /// uses TLS.

@@ -11,6 +11,8 @@ use client::properties;
 
 use super::broker::BrokerConfig;
 use super::classify::{KeyKind, broker_keys, classify};
+use super::definition::{Class, KeyDefinition};
+use super::definitions::{Oauth, SECTIONS, Sasl, Tls};
 use super::environment;
 use super::images::{self, Translation};
 use super::layers::{Layers, Origin, StaticValue};
@@ -18,8 +20,6 @@ use super::listener_limits::ListenerLimits;
 use super::problem::{ConfigError, Problem, Severity};
 use super::provided;
 use super::reporters;
-use super::row::{Class, Row};
-use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
 use super::sources::{Sources, read_file};
 use super::suggest;
@@ -139,8 +139,8 @@ fn is_kafka_variable(setting: &StaticValue) -> bool {
 pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     if is_applied(key, &StaticValue::new(value, Origin::Override), false, &mut problems)
-        && let KeyKind::Broker(row) = classify(key)
-        && let Err(reason) = row.accepts(value)
+        && let KeyKind::Broker(definition) = classify(key)
+        && let Err(reason) = definition.accepts(value)
     {
         problems.push(Problem::error(key, reason, "Correct or remove it"));
     }
@@ -244,17 +244,17 @@ fn is_applied(
 ) -> bool {
     let location = format!("{key} ({})", setting.origin);
     match classify(key) {
-        KeyKind::Broker(row) => return check_support(row, setting, problems),
-        KeyKind::Listener(row) if is_for_listeners(row) => {
+        KeyKind::Broker(definition) => return check_support(definition, setting, problems),
+        KeyKind::Listener(definition) if is_for_listeners(definition) => {
             // A value for one mechanism is only read for that mechanism, so check it here.
-            if let Err(reason) = row.accepts(&setting.text) {
+            if let Err(reason) = definition.accepts(&setting.text) {
                 problems.push(Problem::error(location, reason, "Correct or remove it"));
                 return false;
             }
-            return check_support(row, setting, problems);
+            return check_support(definition, setting, problems);
         }
-        KeyKind::Listener(row) if row.is_default(&setting.text) => {}
-        KeyKind::Listener(row) => problems.push(listener_key_problem(row, location)),
+        KeyKind::Listener(definition) if definition.is_default(&setting.text) => {}
+        KeyKind::Listener(definition) => problems.push(listener_key_problem(definition, location)),
         KeyKind::Plugin => problems.push(
             Problem::error(
                 location,
@@ -279,24 +279,32 @@ fn is_applied(
 }
 
 /// Returns whether listeners may have their own value of this key.
-fn is_for_listeners(row: &Row) -> bool {
+fn is_for_listeners(definition: &KeyDefinition) -> bool {
     let sections = [Tls::SECTION, Sasl::SECTION, Oauth::SECTION];
-    ListenerLimits::KEYS.contains(&row.key)
-        || sections.iter().flat_map(|section| section.rows).any(|one| one.key == row.key)
+    ListenerLimits::KEYS.contains(&definition.key)
+        || sections
+            .iter()
+            .flat_map(|section| section.definitions)
+            .any(|one| one.key == definition.key)
 }
 
-fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
-    let shown_value = if row.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
-    let location = format!("{}={shown_value} ({})", row.key, setting.origin);
-    let is_default = row.is_default(&setting.text);
-    match row.class {
+fn check_support(
+    definition: &'static KeyDefinition,
+    setting: &StaticValue,
+    problems: &mut Vec<Problem>,
+) -> bool {
+    let shown_value =
+        if definition.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
+    let location = format!("{}={shown_value} ({})", definition.key, setting.origin);
+    let is_default = definition.is_default(&setting.text);
+    match definition.class {
         Class::Supported => true,
         Class::NoEffect(reason) => {
-            if let Err(reason) = row.accepts(&setting.text) {
+            if let Err(reason) = definition.accepts(&setting.text) {
                 problems.push(Problem::error(location, reason, "Correct or remove it"));
                 return false;
             }
-            if let Some(problem) = reporters::problem(row.key, &setting.text, &location) {
+            if let Some(problem) = reporters::problem(definition.key, &setting.text, &location) {
                 problems.push(problem);
             } else if !is_default {
                 let problem =
@@ -306,7 +314,7 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
             true
         }
         Class::Refused(_)
-            if is_default || (row.default.is_none() && setting.text.trim().is_empty()) =>
+            if is_default || (definition.default.is_none() && setting.text.trim().is_empty()) =>
         {
             false
         }
@@ -317,8 +325,8 @@ fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Pr
     }
 }
 
-fn listener_key_problem(row: &Row, location: String) -> Problem {
-    match row.class {
+fn listener_key_problem(definition: &KeyDefinition, location: String) -> Problem {
+    match definition.class {
         Class::Refused(reason) => {
             Problem::error(location, reason, "Remove it if you do not need it")
         }
@@ -329,7 +337,7 @@ fn listener_key_problem(row: &Row, location: String) -> Problem {
         Class::Supported => Problem::error(
             location,
             "it has no effect for a single listener",
-            format!("Set {} for all listeners", row.key),
+            format!("Set {} for all listeners", definition.key),
         )
         .with_severity(Severity::Warning),
     }
@@ -353,17 +361,28 @@ fn unknown(key: &str, setting: &StaticValue, location: String, lenient: bool) ->
 }
 
 fn entries(layers: &Layers) -> Vec<Entry> {
-    let entry = |(full_key, row): (&str, &Row)| {
+    let entry = |(full_key, definition): (&str, &KeyDefinition)| {
         let setting = layers.statics().get(full_key);
-        let value = setting.map(|setting| setting.as_written().trim()).or(row.default);
+        let value = setting.map(|setting| setting.as_written().trim()).or(definition.default);
         let shown =
-            value.map(|text| if row.is_sensitive() { "[hidden]".into() } else { text.to_owned() });
+            value.map(
+                |text| if definition.is_sensitive() { "[hidden]".into() } else { text.to_owned() },
+            );
         let origin = setting.map(|setting| setting.origin.clone());
-        Entry { key: row.key, full_key: full_key.into(), value: shown, origin, class: row.class }
+        Entry {
+            key: definition.key,
+            full_key: full_key.into(),
+            value: shown,
+            origin,
+            class: definition.class,
+        }
     };
-    let general = SECTIONS.iter().flat_map(|section| section.rows).map(|row| (row.key, row));
+    let general = SECTIONS
+        .iter()
+        .flat_map(|section| section.definitions)
+        .map(|definition| (definition.key, definition));
     let of_listeners = layers.statics().keys().filter_map(|key| match classify(key) {
-        KeyKind::Listener(row) => Some((key.as_str(), row)),
+        KeyKind::Listener(definition) => Some((key.as_str(), definition)),
         _ => None,
     });
     general.chain(of_listeners).map(entry).collect()

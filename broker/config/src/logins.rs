@@ -8,12 +8,12 @@ use std::time::Duration;
 use client::sasl::{Jaas, Login, Mechanism, Tokens, User};
 use client::url::Url;
 
+use super::definitions::{Controller, Network, Oauth, Sasl};
 use super::listeners::{ListenerName, SecurityProtocol};
 #[cfg(feature = "gssapi")]
 use super::local_names::LocalNames;
 use super::problem::{Problem, Severity};
 use super::reader::Reader;
-use super::rows::{Controller, Network, Oauth, Sasl};
 
 /// The SASL settings of a listener.
 #[derive(Clone, PartialEq, Default)]

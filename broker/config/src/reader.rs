@@ -3,12 +3,12 @@
 use client::sasl::Mechanism;
 use protocol::ConfigSource;
 
+use super::definition::KeyDefinition;
+use super::definitions::broker_definitions;
 use super::layers::Layers;
 use super::listeners::ListenerName;
 use super::problem::Problem;
 use super::provided;
-use super::row::Row;
-use super::rows::broker_rows;
 use super::value::Value;
 
 /// The reason for rejecting a value from a configuration provider, if the exact reason would reveal
@@ -57,7 +57,8 @@ impl<'a> Reader<'a> {
         found
     }
 
-    /// Returns the unparsed value of a key, if it is set. The key does not need to have a row.
+    /// Returns the unparsed value of a key, if it is set. The key does not need to have a
+    /// definition.
     pub(crate) fn raw_value(&self, key: &str) -> Option<&'a str> {
         let by_mechanism = self.mechanism.iter().map(|name| format!("{name}.{key}"));
         let keys: Vec<String> = by_mechanism.chain([key.to_owned()]).collect();
@@ -69,27 +70,27 @@ impl<'a> Reader<'a> {
         found.map(|(text, _)| text)
     }
 
-    /// Returns the value of `key`, which must have a row.
+    /// Returns the value of `key`, which must have a definition.
     pub(crate) fn read<T: Value>(&mut self, key: &'static str) -> T::Read {
-        let row = broker_rows().get(key).expect("a typed field has a row");
+        let definition = broker_definitions().get(key).expect("a typed field has a definition");
         match self.raw_value(key) {
-            None => default_of::<T>(row),
-            Some(text) => read::<T>(row, text).unwrap_or_else(|reason| {
+            None => default_of::<T>(definition),
+            Some(text) => read::<T>(definition, text).unwrap_or_else(|reason| {
                 let layers = self.layers;
                 let template = layers.get(key).and_then(|(_, source)| layers.template(key, source));
-                // A parser may quote a part of the value, whereas the row only describes the valid
-                // values.
+                // A parser may quote a part of the value, whereas the definition only describes the
+                // valid values.
                 let reason = match template {
-                    Some(_) => row.accepts(text).err().unwrap_or_else(|| MALFORMED.into()),
+                    Some(_) => definition.accepts(text).err().unwrap_or_else(|| MALFORMED.into()),
                     None => reason,
                 };
                 self.report(invalid_value(
-                    row,
+                    definition,
                     template.unwrap_or(text),
                     &location(layers, key),
                     &reason,
                 ));
-                default_of::<T>(row)
+                default_of::<T>(definition)
             }),
         }
     }
@@ -117,13 +118,13 @@ impl<'a> Reader<'a> {
 }
 
 /// Returns the error for an invalid value.
-fn invalid_value(row: &Row, text: &str, location: &str, reason: &str) -> Problem {
-    let shown = if row.is_sensitive() { "[hidden]" } else { text };
-    let remedy = match row.default {
+fn invalid_value(definition: &KeyDefinition, text: &str, location: &str, reason: &str) -> Problem {
+    let shown = if definition.is_sensitive() { "[hidden]" } else { text };
+    let remedy = match definition.default {
         Some(default) => format!("Correct it, or remove it to use the default, {default:?}"),
         None => "Correct or remove it".into(),
     };
-    Problem::error(format!("{}={shown} ({location})", row.key), reason, remedy)
+    Problem::error(format!("{}={shown} ({location})", definition.key), reason, remedy)
 }
 
 /// Returns a description of the place where the effective value of `key` was set.
@@ -138,17 +139,16 @@ fn location(layers: &Layers, key: &str) -> String {
     }
 }
 
-/// Validates and parses a value for the key that `row` defines.
-fn read<T: Value>(row: &Row, text: &str) -> Result<T::Read, String> {
-    row.accepts(text)?;
+/// Validates and parses a value for the key that `definition` defines.
+fn read<T: Value>(definition: &KeyDefinition, text: &str) -> Result<T::Read, String> {
+    definition.accepts(text)?;
     T::parse(text)
 }
 
-fn default_of<T: Value>(row: &Row) -> T::Read {
-    match row.default {
-        Some(text) => {
-            read::<T>(row, text).expect("the default is valid, which a test ensures for all rows")
-        }
+fn default_of<T: Value>(definition: &KeyDefinition) -> T::Read {
+    match definition.default {
+        Some(text) => read::<T>(definition, text)
+            .expect("the default is valid, which a test ensures for all definitions"),
         None => T::null().expect("only an optional key has no default"),
     }
 }

@@ -4,8 +4,8 @@
 //! a proper response instead of an "unknown key" error.
 
 use super::check::Check;
-use super::row::{CLUSTER_WIDE, Class, Row};
-use super::rows::reasons::NO_PUSH;
+use super::definition::{CLUSTER_WIDE, Class, KeyDefinition};
+use super::definitions::reasons::NO_PUSH;
 use super::value::Kind;
 
 const fn client_metrics(
@@ -14,8 +14,8 @@ const fn client_metrics(
     default: &'static str,
     check: Check,
     doc: &'static str,
-) -> Row {
-    Row {
+) -> KeyDefinition {
+    KeyDefinition {
         key,
         kind,
         default: Some(default),
@@ -28,7 +28,7 @@ const fn client_metrics(
 }
 
 /// All keys of a client metrics subscription (KIP-714).
-pub(crate) const CLIENT_METRICS_ROWS: &[Row] = &[
+pub(crate) const CLIENT_METRICS_DEFINITIONS: &[KeyDefinition] = &[
     client_metrics(
         "interval.ms",
         Kind::Int,

@@ -2,9 +2,9 @@
 
 use protocol::ids::TopicName;
 
+use super::definitions::Remote;
 use super::problem::Problem;
 use super::reader::Reader;
-use super::rows::Remote;
 use super::topic::TopicConfig;
 
 /// Kafka's key that enables remote storage.
@@ -202,7 +202,7 @@ mod tests {
             assert!(!report.is_startable(), "{url}");
             assert!(!format!("{:?}", report.problems).contains("hunter2"));
         }
-        let keys = crate::rows::broker_rows().keys();
+        let keys = crate::definitions::broker_definitions().keys();
         for key in keys.filter(|key| key.starts_with("remote.store.")) {
             assert!(alter::check(Target::Broker, key, "true").is_err(), "{key}");
         }

@@ -1,20 +1,20 @@
 //! The configuration of a topic: its overrides on top of the broker's values.
 //!
-//! Most topic keys inherit their default from a broker key. A row of the table below names both, so
-//! that a change of the broker's value reaches all topics without an override.
+//! Most topic keys inherit their default from a broker key. A definition in the table below names
+//! both, so that a change of the broker's value reaches all topics without an override.
 
 use super::broker::BrokerConfig;
 use super::check::{Check, at_least, between};
+use super::definition::InheritedDefinition;
+use super::definitions::reasons::UPLOADS_BY_SIZE;
 use super::inherited::inherited_keys;
 use super::layers::Overrides;
-use super::row::InheritedRow;
-use super::rows::reasons::UPLOADS_BY_SIZE;
 use super::throttled::ThrottledReplicas;
 use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, MinAcks};
 
 inherited_keys! {
     /// The supported keys of a topic, typed: the topic's overrides, or else the broker's values.
-    TopicConfig, pub TOPIC_ROWS;
+    TopicConfig, pub TOPIC_DEFINITIONS;
 
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time
     /// or size; `compact` keeps the latest record of each key. Both can be combined. If the list is
@@ -194,9 +194,9 @@ impl TopicConfig {
         config
     }
 
-    /// Returns the row of a topic key.
-    pub fn row(key: &str) -> Option<&'static InheritedRow> {
-        TOPIC_ROWS.iter().find(|topic_row| topic_row.row.key == key)
+    /// Returns the definition of a topic key.
+    pub fn definition(key: &str) -> Option<&'static InheritedDefinition> {
+        TOPIC_DEFINITIONS.iter().find(|topic_definition| topic_definition.definition.key == key)
     }
 }
 

@@ -3,11 +3,11 @@
 use client::platform::is_loopback;
 
 use super::cluster::{Cluster, is_wildcard};
+use super::definitions::Zookeeper;
 use super::listener::Listener;
 use super::listeners::SecurityProtocol;
 use super::problem::Problem;
 use super::reader::Reader;
-use super::rows::Zookeeper;
 
 impl Zookeeper {
     /// Returns the listener that the service sends its clients to, if it is enabled. That listener

@@ -179,7 +179,9 @@ fn shown(kind: ResourceKind, key: &str, value: &str) -> String {
         ResourceKind::ClientMetrics => Target::ClientMetrics,
     };
     match value.char_indices().nth(VALUE_CHARS_MAX) {
-        _ if !alter::row(target, key).is_ok_and(|row| !row.is_sensitive()) => "[hidden]".to_owned(),
+        _ if !alter::definition(target, key).is_ok_and(|definition| !definition.is_sensitive()) => {
+            "[hidden]".to_owned()
+        }
         Some((end, _)) => format!("{}…", &value[..end]),
         None => value.to_owned(),
     }

@@ -116,15 +116,15 @@ impl CheckConfig {
 
 fn row(entry: &Entry) -> [Cell; 7] {
     let page = catalogue::find(entry.key).into_iter().find(|page| page.owner == Owner::Broker);
-    let page = page.expect("every entry of a report has a broker's row");
+    let page = page.expect("every entry of a report is a broker key");
     [
         entry.full_key.as_str().into(),
         Cell::setting(entry.key, entry.value.as_deref()),
         entry.origin.as_ref().map_or("default".into(), ToString::to_string).into(),
-        Cell::setting(entry.key, page.row.default),
+        Cell::setting(entry.key, page.definition.default),
         page.changed().into(),
         class(entry.class).into(),
-        page.row.doc.trim().into(),
+        page.definition.doc.trim().into(),
     ]
 }
 

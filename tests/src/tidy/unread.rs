@@ -1,13 +1,13 @@
 //! Finds configuration keys that are declared as supported but never read.
 //!
-//! A row in the config table declares that the broker supports the key, so the code must read the
-//! key's typed field somewhere. Keys that are not read yet are listed in a file beside this module,
-//! and must be removed from the list once they are read.
+//! A definition in the config table declares that the broker supports the key, so the code must
+//! read the key's typed field somewhere. Keys that are not read yet are listed in a file beside
+//! this module, and must be removed from the list once they are read.
 
 use std::collections::BTreeSet;
 
-use config::rows::SECTIONS;
-use config::{Row, TOPIC_ROWS};
+use config::definitions::SECTIONS;
+use config::{KeyDefinition, TOPIC_DEFINITIONS};
 
 use super::rings::has_word;
 use super::source::Source;
@@ -18,17 +18,19 @@ pub fn unread(sources: &[Source]) -> BTreeSet<String> {
     let outside = |source: &&Source| inside(source) && !source.path.starts_with("broker/config/");
     let broker: Vec<&Source> = sources.iter().filter(inside).collect();
     let users: Vec<&Source> = sources.iter().filter(outside).collect();
-    let rows = SECTIONS.iter().flat_map(|section| section.rows);
-    let mut unread: BTreeSet<String> =
-        rows.filter(|row| !is_read(row, &broker)).map(|row| row.key.to_owned()).collect();
-    let topics = TOPIC_ROWS.iter().filter(|topic| !is_read(&topic.row, &users));
-    unread.extend(topics.map(|topic| format!("topic {}", topic.row.key)));
+    let definitions = SECTIONS.iter().flat_map(|section| section.definitions);
+    let mut unread: BTreeSet<String> = definitions
+        .filter(|definition| !is_read(definition, &broker))
+        .map(|definition| definition.key.to_owned())
+        .collect();
+    let topics = TOPIC_DEFINITIONS.iter().filter(|topic| !is_read(&topic.definition, &users));
+    unread.extend(topics.map(|topic| format!("topic {}", topic.definition.key)));
     unread
 }
 
-/// Returns whether the row's field is read. A row without a field counts as read.
-fn is_read(row: &Row, sources: &[&Source]) -> bool {
-    row.field.is_none_or(|field| {
+/// Returns whether the definition's field is read. A definition without a field counts as read.
+fn is_read(definition: &KeyDefinition, sources: &[&Source]) -> bool {
+    definition.field.is_none_or(|field| {
         let read = format!(".{field}");
         sources.iter().any(|source| has_word(&source.code, &read))
     })

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
-use config::{Class, TOPIC_ROWS};
+use config::{Class, TOPIC_DEFINITIONS};
 use protocol::fields::text;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::offset_commit_request::{
@@ -183,9 +183,11 @@ fn a_topic_setting_without_effect_is_refused_or_causes_a_warning() {
     assert_has(&removed, "message.timestamp.before.max.ms");
     pipeline.run("topic create logs");
     let bootstrap = pipeline.0.address().to_string();
-    for inherited in TOPIC_ROWS.iter().filter(|it| matches!(it.row.class, Class::NoEffect(_))) {
-        let key = inherited.row.key;
-        let value = if inherited.row.accepts("true").is_ok() { "true" } else { "1" };
+    for inherited in
+        TOPIC_DEFINITIONS.iter().filter(|it| matches!(it.definition.class, Class::NoEffect(_)))
+    {
+        let key = inherited.definition.key;
+        let value = if inherited.definition.accepts("true").is_ok() { "true" } else { "1" };
         let setting = format!("{key}={value}");
         let arguments = ["topic", "alter", "logs", "-c", &setting, "-b", &bootstrap];
         let output = CmdOutput::by_sapwood(&arguments).expect("sapwood runs");

@@ -165,13 +165,15 @@ async fn describe(
 /// Adds the keys that can be set for all brokers but are not, as one broker has them.
 /// DescribeConfigs returns only those that are set.
 fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<ConfigEntry> {
-    let rows = catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.row);
-    for row in rows.filter(|row| row.update == Update::ClusterWide && row.class == Class::Supported)
-    {
-        if entries.iter().all(|entry| entry.name != row.key) {
-            let known = example.iter().find(|entry| entry.name == row.key).cloned();
+    let definitions =
+        catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.definition);
+    for definition in definitions.filter(|definition| {
+        definition.update == Update::ClusterWide && definition.class == Class::Supported
+    }) {
+        if entries.iter().all(|entry| entry.name != definition.key) {
+            let known = example.iter().find(|entry| entry.name == definition.key).cloned();
             entries.push(known.unwrap_or_else(|| ConfigEntry {
-                name: row.key.into(),
+                name: definition.key.into(),
                 value: None,
                 source: ConfigSource::Unknown,
                 read_only: false,
@@ -195,7 +197,7 @@ impl SettingsPage<'_> {
         let editor = editor.map(|entry| self.editor(entry));
         entries.retain(|entry| entry.name.contains(fields.text("q").trim()));
         let pages = catalogue::pages().filter(|page| page.owner == self.owner);
-        let pages: BTreeMap<_, _> = pages.map(|page| (page.row.key, page)).collect();
+        let pages: BTreeMap<_, _> = pages.map(|page| (page.definition.key, page)).collect();
         let mut lines: Vec<Line<'_>> =
             entries.iter().map(|entry| (entry, pages.get(&*entry.name))).collect();
         lines.sort_by_key(|line| {
@@ -235,7 +237,7 @@ impl SettingsPage<'_> {
                     tr { th colspan="4" scope="colgroup" { (section(line).unwrap_or("Explicitly set")) } }
                 }
                 tr {
-                    td.name.setting title=[page.map(|page| page.row.doc.trim())] { code { (entry.name) } }
+                    td.name.setting title=[page.map(|page| page.definition.doc.trim())] { code { (entry.name) } }
                     td.name.setting { (value(entry, *page)) }
                     td.wide {
                         @if entry.source != ConfigSource::Unknown { span.state.good[entry.source == self.source] { (entry.source) } }
@@ -271,8 +273,8 @@ impl SettingsPage<'_> {
                 h2 { code { (entry.name) } }
                 @if let Some(page) = page {
                     // Code spans are the only Markdown that is worth rendering here.
-                    p { @for (at, part) in page.row.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
-                    @if let Class::NoEffect(reason) = page.row.class { p.bad { "This key has no effect. " (reason) } }
+                    p { @for (at, part) in page.definition.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
+                    @if let Class::NoEffect(reason) = page.definition.class { p.bad { "This key has no effect. " (reason) } }
                 }
                 @if entry.read_only {
                     p.quiet { "To change this key, edit the broker's configuration file and restart the broker." }

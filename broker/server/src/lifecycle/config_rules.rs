@@ -1,4 +1,4 @@
-//! The controller's rules for valid configurations, implemented with the key definitions (rows) in
+//! The controller's rules for valid configurations, implemented with the key definitions in
 //! `config`.
 
 use std::sync::Arc;

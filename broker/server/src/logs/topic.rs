@@ -181,7 +181,7 @@ pub(crate) fn stored_compression(topic: &TopicConfig) -> Option<(Compression, Op
 mod tests {
     use std::collections::BTreeMap;
 
-    use config::{BrokerConfig, TOPIC_ROWS};
+    use config::{BrokerConfig, TOPIC_DEFINITIONS};
     use engine::metadata::{ConfigRecord, ConfigResource, TopicRecord};
     use protocol::ErrorCode;
     use protocol::batch::validate::produced;
@@ -236,16 +236,17 @@ mod tests {
     #[test]
     fn a_key_that_changes_a_log_does_so_in_each_system_topic_or_is_refused() {
         let mut effective_keys = 0;
-        for row in TOPIC_ROWS.iter().map(|inherited| &inherited.row) {
+        for definition in TOPIC_DEFINITIONS.iter().map(|inherited| &inherited.definition) {
             for value in ["true", "500000000", "compact", "LogAppendTime"] {
-                if row.accepts(value).is_err() || changes_log("logs", row.key, value) != Some(true)
+                if definition.accepts(value).is_err()
+                    || changes_log("logs", definition.key, value) != Some(true)
                 {
                     continue;
                 }
                 effective_keys += 1;
                 for topic in SystemTopic::ALL.map(SystemTopic::name) {
-                    let outcome = changes_log(topic, row.key, value);
-                    assert_ne!(outcome, Some(false), "{topic} ignores {}={value}", row.key);
+                    let outcome = changes_log(topic, definition.key, value);
+                    assert_ne!(outcome, Some(false), "{topic} ignores {}={value}", definition.key);
                 }
             }
         }

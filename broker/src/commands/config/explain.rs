@@ -40,21 +40,21 @@ fn find(key: &str) -> Vec<Page> {
 }
 
 fn page(key: &catalogue::Page) -> Page {
-    let row = key.row;
+    let definition = key.definition;
     let is_broker = key.owner == Owner::Broker;
-    let default = match row.default {
+    let default = match definition.default {
         Some("") => Cell::shown("", "empty"),
-        default => Cell::setting(row.key, default),
+        default => Cell::setting(definition.key, default),
     };
-    let page = Page::new("key", row.key)
+    let page = Page::new("key", definition.key)
         .fact("of", owner(key.owner))
-        .fact("meaning", row.doc.trim())
-        .fact("type", row.kind.name())
+        .fact("meaning", definition.doc.trim())
+        .fact("type", definition.kind.name())
         .fact("default", default)
         .fact("changed", key.changed())
-        .fact("class", class(row.class))
+        .fact("class", class(definition.class))
         .wide_fact("section", key.chapter)
-        .wide_fact("secret", Cell::from(serde_json::Value::Bool(row.is_sensitive())));
+        .wide_fact("secret", Cell::from(serde_json::Value::Bool(definition.is_sensitive())));
     let page = optional_fact(page, "unit", key.unit());
     let page = optional_fact(page, "range", range(key));
     let page = optional_fact(page, "reason", reason(key));
@@ -62,7 +62,7 @@ fn page(key: &catalogue::Page) -> Page {
     let page = optional_fact(page, "broker_key", key.counterpart.filter(|_| !is_broker));
     let others = Some(key.other_units().join(", ")).filter(|keys| !keys.is_empty());
     let page = optional_fact(page, "other_units", others);
-    optional_fact(page, "variable", is_broker.then(|| catalogue::variable(row.key)))
+    optional_fact(page, "variable", is_broker.then(|| catalogue::variable(definition.key)))
 }
 
 /// Adds a field that is always included in JSON and YAML. The default table format shows it only if

@@ -24,7 +24,7 @@ pub(in crate::commands) fn class(class: Class) -> &'static str {
 
 /// Returns the reason why a key has no effect, or is refused.
 pub(super) fn reason(page: &Page) -> Option<&'static str> {
-    match page.row.class {
+    match page.definition.class {
         Class::Supported => None,
         Class::NoEffect(reason) | Class::Refused(reason) => Some(reason),
     }
@@ -32,5 +32,5 @@ pub(super) fn reason(page: &Page) -> Option<&'static str> {
 
 /// Describes the allowed values, if the key accepts only some values of its type.
 pub(super) fn range(page: &Page) -> Option<String> {
-    (page.row.check != Check::Any).then(|| page.row.check.describe())
+    (page.definition.check != Check::Any).then(|| page.definition.check.describe())
 }

@@ -33,20 +33,21 @@ const COLUMNS: &[Column] = &[
 
 impl List {
     pub(super) fn print(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let wanted =
-            |page: &Page| self.pattern.as_ref().is_none_or(|regex| regex.is_match(page.row.key));
+        let wanted = |page: &Page| {
+            self.pattern.as_ref().is_none_or(|regex| regex.is_match(page.definition.key))
+        };
         let mut listing = Listing::new(COLUMNS);
         for page in pages().filter(wanted) {
             listing.row([
-                page.row.key.into(),
+                page.definition.key.into(),
                 owner(page.owner).into(),
-                page.row.kind.name().into(),
-                Cell::setting(page.row.key, page.row.default),
+                page.definition.kind.name().into(),
+                Cell::setting(page.definition.key, page.definition.default),
                 page.changed().into(),
-                class(page.row.class).into(),
+                class(page.definition.class).into(),
                 page.unit().into(),
                 range(&page).into(),
-                page.row.doc.trim().into(),
+                page.definition.doc.trim().into(),
             ]);
         }
         Ok(self.output.print(out, &listing)?)

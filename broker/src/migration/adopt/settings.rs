@@ -115,7 +115,7 @@ fn remote_storage(what: String, topic: &str, local_only: &[String]) -> Problem {
 }
 
 fn without_effect(resource: &ConfigResource, key: &str) -> Option<Problem> {
-    let Class::NoEffect(reason) = alter::row(target(resource), key).ok()?.class else {
+    let Class::NoEffect(reason) = alter::definition(target(resource), key).ok()?.class else {
         return None;
     };
     let problem = Problem::error(

@@ -160,8 +160,8 @@ impl Export {
                 feature_level,
             })
         });
-        let own = catalogue::pages().filter(|page| page.row.is_sapwood_specific());
-        let own_keys = own.map(|page| page.row.key).collect();
+        let own = catalogue::pages().filter(|page| page.definition.is_sapwood_specific());
+        let own_keys = own.map(|page| page.definition.key).collect();
         let mut export = Self {
             records: records.collect(),
             voters,

@@ -175,10 +175,12 @@ fn coordinator_settings(source: &Source) -> Vec<Finding> {
         "transaction",
     ];
     let findings = source.broker_settings.iter().filter(|(key, value)| {
-        let row = alter::row(Target::Broker, key).ok().filter(|row| row.class == Class::Supported);
+        let definition = alter::definition(Target::Broker, key)
+            .ok()
+            .filter(|definition| definition.class == Class::Supported);
         PREFIXES.iter().any(|prefix| key.starts_with(prefix))
             && !key.starts_with("transaction.state.log.")
-            && row.is_some_and(|row| row.default != Some(value.as_str()))
+            && definition.is_some_and(|definition| definition.default != Some(value.as_str()))
     });
     let findings = findings.map(|(key, value)| {
         Finding::new(
@@ -205,10 +207,11 @@ fn changed_defaults(source: &Source) -> Vec<Finding> {
 /// Returns the broker key that provides the default of a topic key, and Sapwood's own default,
 /// unless that is `value`.
 fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
-    let row = TopicConfig::row(key).filter(|topic| topic.row.class == Class::Supported)?;
+    let definition =
+        TopicConfig::definition(key).filter(|topic| topic.definition.class == Class::Supported)?;
     let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
     let ours = defaults.into_iter().find(|default| default.name == key)?.value?;
-    row.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
+    definition.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
 }
 
 fn old_formats(source: &Source, method: Method) -> Option<Finding> {

@@ -4,7 +4,7 @@ use super::reasons::{
     CLEANER_BUFFERS, DIR_FAILURE, NO_OWN_THREAD, NO_TASK_DELAY, PREALLOCATED, WITH_RECOVERY_POINTS,
 };
 use crate::check::{Check, at_least, between};
-use crate::row::{CLUSTER_WIDE, PER_BROKER, READ_ONLY, section};
+use crate::definition::{CLUSTER_WIDE, PER_BROKER, READ_ONLY, section};
 use crate::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, Ms};
 
 section! {

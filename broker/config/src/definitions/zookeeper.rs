@@ -1,8 +1,8 @@
 //! The ZooKeeper service.
 
 use crate::check::{Check, at_least};
+use crate::definition::{READ_ONLY, section};
 use crate::listeners::OptionalListener;
-use crate::row::{READ_ONLY, section};
 use crate::value::Count;
 
 section! {

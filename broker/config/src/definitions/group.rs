@@ -5,7 +5,7 @@ use super::reasons::{
     SHORT_WAIT, UNCOMPRESSED,
 };
 use crate::check::{Check, at_least};
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, MinimumMs, Minutes, Ms};
 
 section! {

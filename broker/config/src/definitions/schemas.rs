@@ -1,8 +1,8 @@
 //! The schema registry.
 
 use crate::check::{Check, at_least};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::listeners::HttpListener;
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::Count;
 
 section! {

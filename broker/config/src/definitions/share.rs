@@ -2,7 +2,7 @@
 
 use super::reasons::*;
 use crate::check::{Check, at_least, between};
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms};
 
 section! {

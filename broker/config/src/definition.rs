@@ -1,16 +1,16 @@
 //! The definition of a configuration key.
 //!
-//! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and
-//! into the list of [`Row`]s that the loader, DescribeConfigs, `check-config` and
-//! `docs/reference/configuration.md` use. The doc comment of a row is also the key's paragraph in
-//! `docs/reference/configuration.md` and the text that DescribeConfigs sends.
+//! [`section!`] turns a table of definitions into a struct with a typed field for each supported
+//! key, and into the list of [`KeyDefinition`]s that the loader, DescribeConfigs, `check-config`
+//! and `docs/reference/configuration.md` use. The doc comment of a definition is also the key's
+//! paragraph in `docs/reference/configuration.md` and the text that DescribeConfigs sends.
 
 use super::check::Check;
 use super::value::Kind;
 
 /// A configuration key.
 #[derive(Clone, Copy, Debug)]
-pub struct Row {
+pub struct KeyDefinition {
     /// The name: Kafka's, or Sapwood's own in the same style.
     pub key: &'static str,
     /// The type.
@@ -31,9 +31,10 @@ pub struct Row {
 
 /// A topic or group key, which may inherit its default from a broker key.
 #[derive(Clone, Copy, Debug)]
-pub struct InheritedRow {
-    /// The row of the key. A topic key has no default of its own if a broker key provides one.
-    pub row: Row,
+pub struct InheritedDefinition {
+    /// The definition of the key. A topic key has no default of its own if a broker key provides
+    /// one.
+    pub definition: KeyDefinition,
     /// The broker key whose value applies if there is no override.
     pub broker_key: Option<&'static str>,
 }
@@ -78,10 +79,10 @@ pub struct Section {
     /// The introduction to the chapter.
     pub about: &'static str,
     /// The keys, in reading order.
-    pub rows: &'static [Row],
+    pub definitions: &'static [KeyDefinition],
 }
 
-impl Row {
+impl KeyDefinition {
     /// Returns whether the value must never be shown.
     pub const fn is_sensitive(&self) -> bool {
         matches!(self.kind, Kind::Password)
@@ -106,7 +107,7 @@ impl Row {
     }
 }
 
-/// Converts the default of a row, which is a string literal or `null`, to an `Option`.
+/// Converts the default of a definition, which is a string literal or `null`, to an `Option`.
 macro_rules! default_text {
     (null) => {
         None
@@ -116,8 +117,8 @@ macro_rules! default_text {
     };
 }
 
-/// Converts the rows of a table to a constant slice.
-macro_rules! rows {
+/// Converts the definitions of a table to a constant slice.
+macro_rules! definitions {
     (
         supported {$(
             $(#[doc = $doc:expr])+
@@ -133,33 +134,33 @@ macro_rules! rows {
         )*}
     ) => {
         &[
-            $($crate::row::Row {
+            $($crate::definition::KeyDefinition {
                 key: $key,
                 kind: <$type as $crate::value::Value>::KIND,
-                default: $crate::row::default_text!($default),
+                default: $crate::definition::default_text!($default),
                 check: $check,
                 update: $update,
-                class: $crate::row::Class::Supported,
+                class: $crate::definition::Class::Supported,
                 doc: concat!($($doc),+),
                 field: Some(stringify!($field)),
             },)*
-            $($crate::row::Row {
+            $($crate::definition::KeyDefinition {
                 key: $no_effect_key,
                 kind: $crate::value::Kind::$no_effect_kind,
-                default: $crate::row::default_text!($no_effect_default),
+                default: $crate::definition::default_text!($no_effect_default),
                 check: $no_effect_check,
                 update: $no_effect_update,
-                class: $crate::row::Class::NoEffect($no_effect_why),
+                class: $crate::definition::Class::NoEffect($no_effect_why),
                 doc: concat!($($no_effect_doc),+),
                 field: None,
             },)*
-            $($crate::row::Row {
+            $($crate::definition::KeyDefinition {
                 key: $refused_key,
                 kind: $crate::value::Kind::$refused_kind,
-                default: $crate::row::default_text!($refused_default),
+                default: $crate::definition::default_text!($refused_default),
                 check: $refused_check,
                 update: $refused_update,
-                class: $crate::row::Class::Refused($refused_why),
+                class: $crate::definition::Class::Refused($refused_why),
                 doc: concat!($($refused_doc),+),
                 field: None,
             },)*
@@ -176,7 +177,7 @@ macro_rules! section {
             $(#[doc = $doc:expr])+
             $field:ident: $type:ty = $key:literal, $default:tt, $check:expr, $update:expr;
         )+
-        $(no_effect { $($no_effect_rows:tt)* })?
+        $(no_effect { $($no_effect_definitions:tt)* })?
         $(refused { $($refused:tt)* })?
     ) => {
         $(#[doc = $about])+
@@ -185,12 +186,12 @@ macro_rules! section {
 
         impl $name {
             /// The definition of this chapter.
-            pub const SECTION: $crate::row::Section = $crate::row::Section {
+            pub const SECTION: $crate::definition::Section = $crate::definition::Section {
                 title: $title,
                 about: concat!($($about),+),
-                rows: $crate::row::rows! {
+                definitions: $crate::definition::definitions! {
                     supported { $( $(#[doc = $doc])+ $field: $type = $key, $default, $check, $update; )+ }
-                    no_effect { $($($no_effect_rows)*)? }
+                    no_effect { $($($no_effect_definitions)*)? }
                     refused { $($($refused)*)? }
                 },
             };
@@ -208,20 +209,20 @@ macro_rules! chapter {
     (
         $(#[doc = $about:expr])+
         $title:literal;
-        no_effect { $($no_effect_rows:tt)* }
+        no_effect { $($no_effect_definitions:tt)* }
         $(refused { $($refused:tt)* })?
     ) => {
         $(#[doc = $about])+
-        pub(crate) const SECTION: $crate::row::Section = $crate::row::Section {
+        pub(crate) const SECTION: $crate::definition::Section = $crate::definition::Section {
             title: $title,
             about: concat!($($about),+),
-            rows: $crate::row::rows! {
+            definitions: $crate::definition::definitions! {
                 supported {}
-                no_effect { $($no_effect_rows)* }
+                no_effect { $($no_effect_definitions)* }
                 refused { $($($refused)*)? }
             },
         };
     };
 }
 
-pub(crate) use {chapter, default_text, rows, section};
+pub(crate) use {chapter, default_text, definitions, section};

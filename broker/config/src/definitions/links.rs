@@ -1,7 +1,7 @@
 //! Links to other clusters.
 
 use crate::check::Check;
-use crate::row::{READ_ONLY, section};
+use crate::definition::{READ_ONLY, section};
 use crate::value::Secret;
 
 section! {

@@ -1,7 +1,7 @@
 //! SASL, on listeners that require authentication.
 
 use crate::check::Check;
-use crate::row::{PER_BROKER, READ_ONLY, section};
+use crate::definition::{PER_BROKER, READ_ONLY, section};
 use crate::value::{Ms, Secret};
 
 section! {

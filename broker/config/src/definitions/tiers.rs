@@ -5,7 +5,7 @@ use super::reasons::{
     REMOTE_TASKS, UPLOADS_BY_SIZE,
 };
 use crate::check::{Check, at_least, between};
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms, Secret, UnlessBlank};
 
 section! {

@@ -1,7 +1,7 @@
 //! TLS, on listeners that use it.
 
 use crate::check::Check;
-use crate::row::{PER_BROKER, READ_ONLY, section};
+use crate::definition::{PER_BROKER, READ_ONLY, section};
 use crate::value::Kind;
 use crate::value::{Secret, Value, choice};
 use std::fmt;

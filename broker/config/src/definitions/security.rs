@@ -2,7 +2,7 @@
 
 use super::reasons::{NO_JAVA_CLASSES, NO_SASL};
 use crate::check::{Check, between};
-use crate::row::{PER_BROKER, READ_ONLY, chapter};
+use crate::definition::{PER_BROKER, READ_ONLY, chapter};
 
 chapter! {
     /// Sapwood does not use these keys.

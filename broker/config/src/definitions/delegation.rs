@@ -1,7 +1,7 @@
 //! Delegation tokens.
 
 use crate::check::{Check, at_least};
-use crate::row::{READ_ONLY, section};
+use crate::definition::{READ_ONLY, section};
 use crate::value::{Count, Ms, Secret};
 
 use super::reasons::NO_TASK_DELAY;

@@ -1,14 +1,14 @@
-//! Compares the rows with Kafka's own keys. All differences must be listed here.
+//! Compares the definitions with Kafka's own keys. All differences must be listed here.
 
 use std::collections::BTreeMap;
 
 use super::super::classify::{KeyKind, classify};
+use super::super::definition::{KeyDefinition, Update};
 use super::super::describe;
-use super::super::group::GROUP_ROWS;
+use super::super::group::GROUP_DEFINITIONS;
 use super::super::layers::Layers;
-use super::super::row::{Row, Update};
 use super::super::topic::TopicConfig;
-use super::broker_rows;
+use super::broker_definitions;
 
 /// Keys with a default that differs from Kafka's, and why.
 const OTHER_DEFAULTS: &[(&str, &str)] = &[
@@ -98,15 +98,17 @@ fn every_key_of_kafka_is_known() {
 #[test]
 fn broker_keys_have_the_same_type_as_in_kafka() {
     for kafka in of("broker") {
-        let row =
-            broker_rows().get(kafka.key).unwrap_or_else(|| panic!("{} has no row", kafka.key));
-        assert_eq!(row.kind.name(), kafka.kind, "{}", kafka.key);
+        let definition = broker_definitions()
+            .get(kafka.key)
+            .unwrap_or_else(|| panic!("{} has no definition", kafka.key));
+        assert_eq!(definition.kind.name(), kafka.kind, "{}", kafka.key);
     }
 }
 
 #[test]
 fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
-    let differs = |kafka: &KafkaKey| default_text(&broker_rows()[kafka.key]) != kafka.default;
+    let differs =
+        |kafka: &KafkaKey| default_text(&broker_definitions()[kafka.key]) != kafka.default;
     let different: Vec<&str> =
         of("broker").iter().filter(|kafka| differs(kafka)).map(|kafka| kafka.key).collect();
     let mut expected: Vec<&str> = OTHER_DEFAULTS.iter().map(|(key, _)| *key).collect();
@@ -116,7 +118,8 @@ fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
 
 #[test]
 fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
-    let differs = |kafka: &KafkaKey| update_text(broker_rows()[kafka.key].update) != kafka.update;
+    let differs =
+        |kafka: &KafkaKey| update_text(broker_definitions()[kafka.key].update) != kafka.update;
     let different: Vec<&str> =
         of("broker").iter().filter(|kafka| differs(kafka)).map(|kafka| kafka.key).collect();
     let mut expected = [NOT_DYNAMIC, DYNAMIC].concat();
@@ -127,9 +130,9 @@ fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
 #[test]
 fn topic_keys_have_the_same_type_as_in_kafka() {
     for kafka in of("topic").iter().filter(|kafka| kafka.key != "internal.segment.bytes") {
-        let topic =
-            TopicConfig::row(kafka.key).unwrap_or_else(|| panic!("{} has no row", kafka.key));
-        assert_eq!(topic.row.kind.name(), kafka.kind, "{}", kafka.key);
+        let topic = TopicConfig::definition(kafka.key)
+            .unwrap_or_else(|| panic!("{} has no definition", kafka.key));
+        assert_eq!(topic.definition.kind.name(), kafka.kind, "{}", kafka.key);
     }
 }
 
@@ -146,11 +149,13 @@ fn a_topic_without_overrides_has_the_same_values_as_in_kafka() {
 #[test]
 fn group_keys_have_the_same_type_and_default_as_in_kafka() {
     for kafka in of("group") {
-        let group = GROUP_ROWS.iter().find(|group| group.row.key == kafka.key);
-        let row = group.unwrap_or_else(|| panic!("{} has no row", kafka.key)).row;
-        let default = describe::inherited_text(&Layers::default(), crate::Target::Group, row.key);
+        let group = GROUP_DEFINITIONS.iter().find(|group| group.definition.key == kafka.key);
+        let definition =
+            group.unwrap_or_else(|| panic!("{} has no definition", kafka.key)).definition;
+        let default =
+            describe::inherited_text(&Layers::default(), crate::Target::Group, definition.key);
         assert_eq!(
-            (row.kind.name(), default.as_deref().unwrap_or("null")),
+            (definition.kind.name(), default.as_deref().unwrap_or("null")),
             (kafka.kind, kafka.default),
             "{}",
             kafka.key
@@ -158,8 +163,8 @@ fn group_keys_have_the_same_type_and_default_as_in_kafka() {
     }
 }
 
-fn default_text(row: &Row) -> &'static str {
-    row.default.unwrap_or("null")
+fn default_text(definition: &KeyDefinition) -> &'static str {
+    definition.default.unwrap_or("null")
 }
 
 fn update_text(update: Update) -> &'static str {

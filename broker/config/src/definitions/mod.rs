@@ -1,4 +1,4 @@
-//! The rows of all broker keys, by chapter.
+//! The definitions of all broker keys, by chapter.
 //!
 //! Each chapter is a flat table, with its keys in reading order. Any key that is not in one of the
 //! tables is unknown: a file that sets it is refused, with suggestions of similar names.
@@ -55,7 +55,7 @@ pub use topics::Topics;
 pub use transactions::Transactions;
 pub use zookeeper::Zookeeper;
 
-use super::row::{Row, Section};
+use super::definition::{KeyDefinition, Section};
 
 /// All chapters of broker keys, in the order of `docs/reference/configuration.md`.
 pub const SECTIONS: &[Section] = &[
@@ -83,11 +83,15 @@ pub const SECTIONS: &[Section] = &[
     Remote::SECTION,
 ];
 
-/// Returns the rows of all broker keys, by key.
-pub fn broker_rows() -> &'static BTreeMap<&'static str, Row> {
-    static ROWS: OnceLock<BTreeMap<&'static str, Row>> = OnceLock::new();
-    ROWS.get_or_init(|| {
-        SECTIONS.iter().flat_map(|section| section.rows).map(|row| (row.key, *row)).collect()
+/// Returns the definitions of all broker keys, by key.
+pub fn broker_definitions() -> &'static BTreeMap<&'static str, KeyDefinition> {
+    static DEFINITIONS: OnceLock<BTreeMap<&'static str, KeyDefinition>> = OnceLock::new();
+    DEFINITIONS.get_or_init(|| {
+        SECTIONS
+            .iter()
+            .flat_map(|section| section.definitions)
+            .map(|definition| (definition.key, *definition))
+            .collect()
     })
 }
 
@@ -96,17 +100,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_key_has_one_row_with_a_valid_default_and_documentation() {
-        let rows: Vec<&Row> = SECTIONS.iter().flat_map(|section| section.rows).collect();
-        assert_eq!(rows.len(), broker_rows().len(), "a key has more than one row");
-        for row in rows {
-            if let Some(default) = row.default {
-                assert_eq!(row.accepts(default), Ok(()), "{}", row.key);
+    fn every_key_has_one_definition_with_a_valid_default_and_documentation() {
+        let definitions: Vec<&KeyDefinition> =
+            SECTIONS.iter().flat_map(|section| section.definitions).collect();
+        assert_eq!(
+            definitions.len(),
+            broker_definitions().len(),
+            "a key has more than one definition"
+        );
+        for definition in definitions {
+            if let Some(default) = definition.default {
+                assert_eq!(definition.accepts(default), Ok(()), "{}", definition.key);
             }
             assert!(
-                row.doc.trim().ends_with('.'),
+                definition.doc.trim().ends_with('.'),
                 "{}: its documentation does not end with a full stop",
-                row.key
+                definition.key
             );
         }
     }

@@ -2,8 +2,8 @@
 
 use super::reasons::{QUORUM_BYTES, QUORUM_TIMES, SAMPLES, SNAPSHOTS, SNAPSHOTS_BY_SIZE};
 use crate::check::{Check, at_least};
+use crate::definition::{READ_ONLY, section};
 use crate::quorum::{BootstrapServers, Voters};
-use crate::row::{READ_ONLY, section};
 use crate::value::Count;
 
 section! {

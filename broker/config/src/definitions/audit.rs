@@ -1,7 +1,7 @@
 //! The audit log.
 
 use crate::check::{Check, at_least};
-use crate::row::{READ_ONLY, section};
+use crate::definition::{READ_ONLY, section};
 
 /// The operation names in Kafka's protocol.
 const OPERATIONS: &[&str] = &[

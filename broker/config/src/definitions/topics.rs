@@ -2,7 +2,7 @@
 
 use super::reasons::NO_JAVA_CLASSES;
 use crate::check::{Check, at_least};
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 
 section! {
     /// The creation and deletion of topics.

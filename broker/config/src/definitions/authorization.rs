@@ -1,7 +1,7 @@
 //! Authorization.
 
 use crate::check::Check;
-use crate::row::{READ_ONLY, section};
+use crate::definition::{READ_ONLY, section};
 
 section! {
     /// With `authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer`,

@@ -2,8 +2,8 @@
 
 use super::reasons::{NO_JVM, NO_STARTUP_TIMEOUT, UNSTABLE};
 use crate::check::{Check, at_least};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::roles::Roles;
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Ms, Secret};
 
 section! {

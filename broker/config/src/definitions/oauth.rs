@@ -1,7 +1,7 @@
 //! OAuth, on listeners that accept tokens.
 
 use crate::check::Check;
-use crate::row::{READ_ONLY, section};
+use crate::definition::{READ_ONLY, section};
 use crate::value::{Ms, Secret};
 
 use super::reasons::{BUILT_IN_LOGIN, BUILT_IN_VALIDATOR};

@@ -2,7 +2,7 @@
 
 use super::reasons::{NO_JAVA_CLASSES, NO_QUOTAS};
 use crate::check::{Check, at_least};
-use crate::row::{READ_ONLY, chapter};
+use crate::definition::{READ_ONLY, chapter};
 
 chapter! {
     /// Client quotas are set with `sapwood quota` or `kafka-configs.sh`.

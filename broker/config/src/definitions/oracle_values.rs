@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::super::alter::check;
+use super::super::definition::{Class, KeyDefinition};
 use super::super::problem::Severity;
-use super::super::row::{Class, Row};
 use super::super::target::Target;
 use super::super::topic::TopicConfig;
 use super::super::{Loaded, Sources, load};
-use super::broker_rows;
+use super::broker_definitions;
 
 const FAILS_IN_KAFKA: &str = "Kafka fails later, while it starts or when it uses the value";
 
@@ -84,11 +84,11 @@ fn errors(setting: &str) -> Vec<String> {
 #[test]
 fn every_key_accepts_the_values_that_kafka_accepts_except_for_those_listed() {
     let is_refused = |(owner, key, value): &(&str, &str, &str)| {
-        let row = match *owner {
-            "topic" => TopicConfig::row(key).expect(key).row,
-            _ => broker_rows()[key],
+        let definition = match *owner {
+            "topic" => TopicConfig::definition(key).expect(key).definition,
+            _ => broker_definitions()[key],
         };
-        row.accepts(value).and(row.accepts(&format!(" {value}\t"))).is_err()
+        definition.accepts(value).and(definition.accepts(&format!(" {value}\t"))).is_err()
     };
     let refused: BTreeSet<_> = kafka_values().filter(is_refused).collect();
     let listed = STRICTER
@@ -156,16 +156,22 @@ fn no_sensitive_key_is_ignored_except_for_those_listed() {
         key.split('.').any(|word| SENSITIVE_WORDS.split(' ').any(|sensitive| sensitive == word))
     };
     let is_listed = |key: &str| SAFELY_IGNORED.iter().any(|(start, _)| key.starts_with(start));
-    let is_ignored = |row: &Row| {
+    let is_ignored = |definition: &KeyDefinition| {
         let starts = |key: &str, value| errors(&format!("{key}={value}")).is_empty();
-        let keys = [row.key.to_owned(), format!("listener.name.plaintext.{}", row.key)];
-        matches!(row.class, Class::NoEffect(_))
+        let keys =
+            [definition.key.to_owned(), format!("listener.name.plaintext.{}", definition.key)];
+        matches!(definition.class, Class::NoEffect(_))
             && keys
                 .iter()
                 .any(|key| ["com.example.Own", "7"].iter().any(|value| starts(key, value)))
     };
-    let rows = broker_rows().values().filter(|row| is_sensitive(row.key) && !is_listed(row.key));
-    let ignored: Vec<&str> = rows.filter(|row| is_ignored(row)).map(|row| row.key).collect();
+    let definitions = broker_definitions()
+        .values()
+        .filter(|definition| is_sensitive(definition.key) && !is_listed(definition.key));
+    let ignored: Vec<&str> = definitions
+        .filter(|definition| is_ignored(definition))
+        .map(|definition| definition.key)
+        .collect();
     assert_eq!(ignored, Vec::<&str>::new());
     for enabling in ["file", "private.key.file"] {
         assert!(!errors(&format!("sasl.oauthbearer.assertion.{enabling}=a")).is_empty());

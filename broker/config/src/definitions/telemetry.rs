@@ -2,8 +2,8 @@
 
 use super::reasons::{NO_PUSH, PLAIN_COUNTERS};
 use crate::check::{Check, at_least};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::listeners::{GraphiteAddress, HttpListener, OptionalListener};
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms};
 
 section! {

@@ -2,9 +2,9 @@
 
 use super::reasons::{FIXED_TIMEOUTS, LIMITED_BY_SIZE, NO_EARLY_START, NO_JVM, SESSIONS_BY_SIZE};
 use crate::check::{Check, at_least};
+use crate::definition::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::listeners::{Endpoints, ProtocolMap, SecurityProtocol};
 use crate::per_address::PerAddress;
-use crate::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::value::{Count, Ms};
 
 section! {
