@@ -46,7 +46,7 @@ pub(crate) struct ClusterQuery {
     pub(crate) admin: Admin,
     /// The brokers that answer.
     pub(crate) reachable: BTreeSet<NodeId>,
-    /// The date at which the query began.
+    /// The wall-clock time at which the query began.
     pub(crate) now: TimestampMs,
     pub(crate) schemas: SchemaCache,
     image: Arc<Image>,

@@ -30,8 +30,8 @@ impl Clock {
         Self { started: tokio::time::Instant::now(), wall: Wall::System }
     }
 
-    /// Returns a clock that starts at this date and follows tokio's clock. `error` is added to its
-    /// date, and may change at any time.
+    /// Returns a clock that starts at this time and follows tokio's clock. `error` is added to its
+    /// wall-clock time, and may change at any time.
     pub fn simulated(start: TimestampMs, error: &'static AtomicI64) -> Self {
         Self { started: tokio::time::Instant::now(), wall: Wall::Simulated { start, error } }
     }

@@ -57,7 +57,7 @@ pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan)
         }
     }
     if fleet.processes.len() > 1 {
-        correct_dates(fleet, true).await;
+        correct_clocks(fleet, true).await;
         if plan.is_long {
             fleet.supervise(Instant::now() + Duration::from_secs(10)).await;
         }
@@ -97,10 +97,10 @@ async fn inject(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFaul
         }
         NodeFault::WrongClock { ahead, restarts, is_inherited } => {
             if is_inherited {
-                set_date(fleet, (victim + 1) % fleet.processes.len(), ahead, false).await;
+                skew_clock(fleet, (victim + 1) % fleet.processes.len(), ahead, false).await;
                 fleet.supervise(Instant::now() + Duration::from_secs(2)).await;
             }
-            set_date(fleet, victim, ahead, restarts).await;
+            skew_clock(fleet, victim, ahead, restarts).await;
         }
         NodeFault::ReplaceMachine { downtime, is_silent } => {
             return dirs::replace_all(world, fleet, victim, downtime, is_silent).await;
@@ -188,8 +188,8 @@ async fn restore_power(fleet: &mut Fleet, victim: usize, again: Option<u64>) {
 }
 
 /// Makes the victim's clock the only wrong one.
-async fn set_date(fleet: &mut Fleet, victim: usize, ahead: i64, restarts: bool) {
-    correct_dates(fleet, restarts).await;
+async fn skew_clock(fleet: &mut Fleet, victim: usize, ahead: i64, restarts: bool) {
+    correct_clocks(fleet, restarts).await;
     fleet.processes[victim].set_clock(ahead);
     if restarts {
         restart(fleet, victim).await;
@@ -197,7 +197,7 @@ async fn set_date(fleet: &mut Fleet, victim: usize, ahead: i64, restarts: bool) 
 }
 
 /// Corrects the clocks that are wrong, as an operator would, and may restart their nodes.
-async fn correct_dates(fleet: &mut Fleet, restarts: bool) {
+async fn correct_clocks(fleet: &mut Fleet, restarts: bool) {
     for number in 0..fleet.processes.len() {
         if fleet.processes[number].set_clock(0) && restarts {
             restart(fleet, number).await;

@@ -16,7 +16,7 @@ use super::network::Network;
 use super::shape::Shape;
 use super::store::Bucket;
 
-/// The date at the beginning of every run.
+/// The wall-clock time at the beginning of every run.
 const BEGINNING: TimestampMs = TimestampMs(1_800_000_000_000);
 
 /// The ports of every node: for clients, and for controllers.
@@ -127,7 +127,7 @@ impl World {
         self.log_event(Event::Violation(what.into()));
     }
 
-    /// Returns the current date.
+    /// Returns the current wall-clock time.
     pub(super) fn wall_time(&self) -> TimestampMs {
         let passed = i64::try_from(self.history.now().as_millis()).unwrap_or(i64::MAX);
         TimestampMs(BEGINNING.get() + passed)

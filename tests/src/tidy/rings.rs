@@ -64,7 +64,7 @@ const CLIENTS_PLATFORM: &str = "client/src/platform";
 
 /// Things that the client must take from its platform, so that a simulation can replace them.
 const PLATFORM_ONLY: &[(&str, &str)] = &[
-    ("SystemTime", "the date comes from the platform"),
+    ("SystemTime", "the wall-clock time comes from the platform"),
     ("std::time::Instant", "tokio's clock can be paused"),
     ("rand", "randomness comes from the platform"),
     ("net", "streams come from the platform"),

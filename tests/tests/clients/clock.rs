@@ -210,7 +210,7 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     fixture.commits_are_kept().await;
 }
 
-/// Before, the hour for the topic's owner counted from the wrong date, and had passed at the next
+/// Before, the hour for the topic's owner counted from the wrong time, and had passed at the next
 /// start.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_undelete_with_a_clock_that_is_behind_still_spares_old_records() {

@@ -93,13 +93,13 @@ pub struct FinishUndeletes {
 
 /// A request to correct deletion times that are too early because of a wrong clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RedateDeletions {
+pub struct CorrectDeletionTimes {
     /// The topics, as in [`PurgeTopics`], each with the true time.
     pub topics: Vec<((TopicId, TimestampMs), TimestampMs)>,
 }
 
 structs! {
-    RedateDeletions { topics }
+    CorrectDeletionTimes { topics }
     DropTrashedReplicas { broker, topics }
     StoreMissedMarkers { markers }
     FinishUndeletes { topics }
@@ -170,7 +170,7 @@ impl Controller {
         draft.add(TrashTopicRecord { id, deleted_at: request.at.max(earliest) });
         change_state(id, draft, |state| {
             state.deleted_by = Arc::clone(&request.by);
-            state.redated = None;
+            state.corrected_deleted_at = None;
             state.dropped.clear();
             state.names.retain(|former| *former != name);
             state.names.push(name.clone());
@@ -288,10 +288,12 @@ pub(super) fn drop_trashed_replicas(
     dropped_topics
 }
 
-pub(super) fn redate(request: &RedateDeletions, draft: &mut Draft) {
+pub(super) fn correct_times(request: &CorrectDeletionTimes, draft: &mut Draft) {
     for &((id, deleted_at), at) in &request.topics {
         if find_in_trash(id, deleted_at, draft.image()).is_some() {
-            change_state(id, draft, |state| state.redated = state.redated.max(Some(at)));
+            change_state(id, draft, |state| {
+                state.corrected_deleted_at = state.corrected_deleted_at.max(Some(at))
+            });
         }
     }
 }

@@ -79,8 +79,8 @@ pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
 pub use deletions::{
-    DeleteTopics, DeletedTopic, DropTrashedReplicas, FinishUndeletes, PurgeTopics, RedateDeletions,
-    RestoreTopic, StoreMissedMarkers, TrashTopics,
+    CorrectDeletionTimes, DeleteTopics, DeletedTopic, DropTrashedReplicas, FinishUndeletes,
+    PurgeTopics, RestoreTopic, StoreMissedMarkers, TrashTopics,
 };
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};

@@ -16,8 +16,8 @@ use super::{
     Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
 };
 use super::{
-    CopiedTopics, CopyItems, CopyTopics, DropTrashedReplicas, FinishUndeletes, PurgeTopics,
-    RedateDeletions, RestoreTopic, StoreMissedMarkers, TrashTopics,
+    CopiedTopics, CopyItems, CopyTopics, CorrectDeletionTimes, DropTrashedReplicas,
+    FinishUndeletes, PurgeTopics, RestoreTopic, StoreMissedMarkers, TrashTopics,
 };
 use super::{FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use crate::machine::{Now, requests};
@@ -56,7 +56,7 @@ numbered! {
     /// Finishes the undeletes of topics whose old transactions have all ended.
     40: FinishUndeletes => ();
     /// Corrects the times of deletions.
-    41: RedateDeletions => ();
+    41: CorrectDeletionTimes => ();
     /// CreatePartitions: adds partitions to topics.
     3: CreatePartitions => Vec<Result<(), ApiError>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
@@ -142,7 +142,7 @@ impl Request {
             | Self::DropTrashedReplicas(_)
             | Self::StoreMissedMarkers(_)
             | Self::FinishUndeletes(_)
-            | Self::RedateDeletions(_)
+            | Self::CorrectDeletionTimes(_)
             | Self::Bootstrap(_)
             | Self::RegisterBroker(_)
             | Self::UnregisterBroker(_)
@@ -209,7 +209,7 @@ impl Controller {
             PurgeTopics(request) => deletions::purge(&request, draft),
             DropTrashedReplicas(request) => deletions::drop_trashed_replicas(&request, draft),
             StoreMissedMarkers(request) => deletions::store_missed_markers(&request, draft),
-            RedateDeletions(request) => deletions::redate(&request, draft),
+            CorrectDeletionTimes(request) => deletions::correct_times(&request, draft),
             FinishUndeletes(request) => deletions::finish_undeletes(&request, draft),
             CreatePartitions(request) => self.create_partitions(request, draft),
             AlterPartition(request) => self.alter_partition(&request, draft),

@@ -117,7 +117,7 @@ fn as_new_commit(commit: &CommittedOffset, end: Offset) -> CommittedOffset {
         // The restored log may lack the epoch, which a client would report as a truncation.
         leader_epoch: LeaderEpoch::NONE,
         metadata: commit.metadata.clone(),
-        committed: CommittedOffset::UNDATED,
+        committed: CommittedOffset::TIMESTAMP_PENDING,
         expires: TimestampMs::NONE,
         topic_id: TopicId::ZERO,
     }

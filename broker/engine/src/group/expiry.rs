@@ -39,7 +39,7 @@ impl Coordinator {
     pub(super) fn first_expiry_in(&self) -> Duration {
         let topics = self.stored.groups().flat_map(|(_, group)| group.offsets.values());
         let mut commits = topics.flat_map(|partitions| partitions.values());
-        if commits.any(|commit| commit.committed == CommittedOffset::UNDATED) {
+        if commits.any(|commit| commit.committed == CommittedOffset::TIMESTAMP_PENDING) {
             Duration::ZERO
         } else {
             self.config.expiry_interval()
@@ -146,7 +146,7 @@ impl Coordinator {
                 if destination.is_some() {
                     is_empty = false;
                 }
-                let dated = |topic: &TopicName, committed| Record::Offset {
+                let offset_record = |topic: &TopicName, committed| Record::Offset {
                     group: id.clone(),
                     topic: topic.clone(),
                     partition: *partition,
@@ -154,8 +154,8 @@ impl Coordinator {
                 };
                 if destination == Some(topic) {
                     // A new record would supersede the offset that a transaction has staged.
-                    if commit.committed == CommittedOffset::UNDATED && !is_staged {
-                        due.push(dated(topic, now.wall));
+                    if commit.committed == CommittedOffset::TIMESTAMP_PENDING && !is_staged {
+                        due.push(offset_record(topic, now.wall));
                     }
                     continue;
                 }
@@ -166,7 +166,7 @@ impl Coordinator {
                     // The new time tells the offset apart from those of earlier topics with this
                     // name.
                     let committed = if is_in_trash { now.wall } else { commit.committed };
-                    due.push(dated(destination, committed));
+                    due.push(offset_record(destination, committed));
                 }
                 // The tombstone follows the copy, so a scan that ends between them loses nothing.
                 due.push(offset_tombstone(id, topic, *partition));

@@ -202,7 +202,7 @@ fn fetched_partition(partition: PartitionIndex, commit: &CommittedOffset) -> Fet
         offset: commit.offset,
         leader_epoch: commit.leader_epoch,
         metadata: commit.metadata.clone(),
-        committed: Some(commit.committed).filter(|at| *at != CommittedOffset::UNDATED),
+        committed: Some(commit.committed).filter(|at| *at != CommittedOffset::TIMESTAMP_PENDING),
         error: ErrorCode::None,
     }
 }

@@ -114,7 +114,7 @@ fn the_encoding_of_trash_records_is_stable() {
     let restored = Restored { former_name: name.clone(), partitions: 4, deleted_at, restored_at };
     let state = TrashState {
         deleted_by: "u".into(),
-        redated: None,
+        corrected_deleted_at: None,
         dropped: vec![NodeId(5)],
         names: vec![name.clone()],
         epoch: LeaderEpoch(7),

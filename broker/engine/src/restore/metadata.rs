@@ -202,7 +202,7 @@ fn restored_record(record: Record, partitions: &mut Partitions) -> Option<Record
             // These ids are those of the old brokers.
             trash.state.dropped.clear();
             // The backup may be older than `topic.delete.delay.ms`, so that delay begins again.
-            trash.state.redated = Some(TimestampMs::NONE);
+            trash.state.corrected_deleted_at = Some(TimestampMs::NONE);
             Some(trash.into())
         }
         Record::Feature(_)

@@ -321,7 +321,7 @@ impl Partitions {
         work_items
     }
 
-    /// Returns the date that deadlines are compared with. Some tasks use this node's clock, and
+    /// Returns the time that deadlines are compared with. Some tasks use this node's clock, and
     /// others the time of the majority.
     pub(super) fn dirty_set_time(&self) -> TimestampMs {
         self.node.platform.clock.wall().max(self.node.peers.wall_time())

@@ -338,16 +338,16 @@ mod tests {
     #[test]
     fn timestamps_follow_the_clocks_of_the_majority() {
         let check = ClockCheck::default();
-        let dated = |seconds, off_ms| check.correct(at(seconds, off_ms)) == at(seconds, 0);
-        assert!(!dated(0, -WEEK_MS), "the other clocks are unknown");
+        let is_right = |seconds, off_ms| check.correct(at(seconds, off_ms)) == at(seconds, 0);
+        assert!(!is_right(0, -WEEK_MS), "the other clocks are unknown");
         check.record_offsets(at(1, 0), &[0, 0]);
-        assert!(dated(2, 0) && dated(2, -WEEK_MS));
-        assert!(!dated(2, WEEK_MS), "the machine may have been suspended");
+        assert!(is_right(2, 0) && is_right(2, -WEEK_MS));
+        assert!(!is_right(2, WEEK_MS), "the machine may have been suspended");
         check.record_offsets(at(3, WEEK_MS), &[-WEEK_MS, -WEEK_MS]);
-        assert!(dated(4, WEEK_MS) && dated(5, 0));
+        assert!(is_right(4, WEEK_MS) && is_right(5, 0));
         check.record_offsets(at(6, WEEK_MS), &[-WEEK_MS]);
-        assert!(!dated(7, WEEK_MS), "two clocks have no majority");
-        assert!(dated(7, -WEEK_MS), "a clock that falls behind follows the last majority");
+        assert!(!is_right(7, WEEK_MS), "two clocks have no majority");
+        assert!(is_right(7, -WEEK_MS), "a clock that falls behind follows the last majority");
     }
 
     #[test]

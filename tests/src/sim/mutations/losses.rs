@@ -147,7 +147,7 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         description: "a restart trusts the timestamp that a wrong clock has given to a deletion",
         by: By::Losses,
         file: "broker/server/src/logs/space/trash.rs",
-        place: "if «!misdated.is_empty()» {",
+        place: "if «!corrections.is_empty()» {",
         wrong: "false",
     },
 ];

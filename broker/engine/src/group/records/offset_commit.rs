@@ -15,7 +15,7 @@ pub struct CommittedOffset {
     pub leader_epoch: LeaderEpoch,
     /// The text that the consumer attached.
     pub metadata: Arc<str>,
-    /// When it was committed, by the coordinator's wall clock; or [`Self::UNDATED`].
+    /// When it was committed, by the coordinator's wall clock; or [`Self::TIMESTAMP_PENDING`].
     pub committed: TimestampMs,
     /// The expiry time, if the commit specified its own retention (OffsetCommit before version 5).
     /// Otherwise [`TimestampMs::NONE`], and expiry depends on the state of the group (KIP-211).
@@ -30,8 +30,8 @@ const WITH_TOPIC_ID: i16 = 4;
 
 impl CommittedOffset {
     /// The time of a commit that a restore has written, because all replicas need the same bytes.
-    /// Its coordinator gives it a date.
-    pub const UNDATED: TimestampMs = TimestampMs(i64::MAX);
+    /// Its coordinator gives it a timestamp.
+    pub const TIMESTAMP_PENDING: TimestampMs = TimestampMs(i64::MAX);
 
     /// Clears the fields that the record layout cannot store, so that the state in memory equals
     /// the state after a replay.

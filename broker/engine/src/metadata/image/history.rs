@@ -41,7 +41,7 @@ pub struct TrashState {
     pub deleted_by: Arc<str>,
     /// The true time of the deletion, if its timestamp came from a clock that was behind. After a
     /// restore from a backup, it is [`TimestampMs::NONE`] until a broker sets a new one.
-    pub redated: Option<TimestampMs>,
+    pub corrected_deleted_at: Option<TimestampMs>,
     /// The brokers that have dropped their replicas.
     pub dropped: Vec<NodeId>,
     /// The names under which it has been deleted since its last finished undelete. Open
@@ -80,7 +80,9 @@ pub struct MissedMarker {
 
 structs! {
     MissedMarker { producer, epoch, bumps_epoch, commits, partitions }
-    TrashState { deleted_by, redated, dropped, names, epoch, finished_epoch, is_retention_paused }
+    TrashState {
+        deleted_by, corrected_deleted_at, dropped, names, epoch, finished_epoch, is_retention_paused
+    }
 }
 
 impl History {

@@ -114,8 +114,9 @@ impl Trash {
 
     /// Returns the time from which `topic.delete.delay.ms` counts.
     pub fn kept_from(&self, trashed: &TrashedTopic) -> TimestampMs {
-        let redated = self.history(trashed.topic.id).and_then(|history| history.state.redated);
-        redated.unwrap_or(trashed.deleted_at)
+        let corrected_deleted_at =
+            self.history(trashed.topic.id).and_then(|history| history.state.corrected_deleted_at);
+        corrected_deleted_at.unwrap_or(trashed.deleted_at)
     }
 
     /// Returns whether a topic is known to be erased permanently. The metadata also lacks a topic

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use engine::controller::{
-    DeletedTopic, DropTrashedReplicas, FinishUndeletes, PurgeTopics, RedateDeletions,
+    CorrectDeletionTimes, DeletedTopic, DropTrashedReplicas, FinishUndeletes, PurgeTopics,
 };
 use engine::machine::Instant;
 use engine::metadata::eviction::{self, TrashUsage};
@@ -34,16 +34,16 @@ const CONTROLLER_WAIT: Duration = Duration::from_secs(2);
 /// to raise `retention.ms`.
 const UNDELETE_GRACE_PERIOD: Duration = Duration::from_secs(3_600);
 
-/// The time for which the clocks must have agreed before the date of a deletion counts. A broker
-/// that has seen it corrects it meanwhile.
+/// The time for which the clocks must have agreed before the timestamp of a deletion counts. A
+/// broker that has seen it corrects it meanwhile.
 const CORRECTION_WAIT: Duration = Duration::from_secs(15);
 
 /// A topic, and the time of its last deletion.
 type Deletion = (TopicId, TimestampMs);
 
-/// A deletion, and the date from which its delay counts. That is the time of the deletion, unless
-/// it has been corrected.
-type DatedDeletion = (Deletion, TimestampMs);
+/// A deletion, and the timestamp from which its delay counts. That is the time of the deletion,
+/// unless it has been corrected.
+type TimestampedDeletion = (Deletion, TimestampMs);
 
 /// The ages of deletions or undeletions, by the monotonic clock.
 #[derive(Default)]
@@ -75,28 +75,28 @@ impl Ages {
     }
 }
 
-/// The expiry of deleted topics. Their dates come from the clock of one broker, which may have been
-/// wrong, so the monotonic clock measures the delay. Only a deletion from before this process also
-/// expires by its date: frequent restarts would otherwise keep it forever.
+/// The expiry of deleted topics. Their timestamps come from the clock of one broker, which may have
+/// been wrong, so the monotonic clock measures the delay. Only a deletion from before this process
+/// also expires by its timestamp: frequent restarts would otherwise keep it forever.
 struct Expiry {
     ages: Ages,
-    /// The deletions from before this process. Those that were restored from a backup lack a date,
-    /// and count as new.
+    /// The deletions from before this process. Those that were restored from a backup lack a
+    /// timestamp, and count as new.
     inherited: BTreeSet<Deletion>,
     /// The instant since which the wall clock has been trusted.
     trusted_since: Option<Instant>,
-    deletions: Vec<DatedDeletion>,
-    /// The first one to expire by its age, the first to expire by its date, and the one whose date
-    /// is furthest in the past compared with when it was first seen.
-    earliest: Vec<DatedDeletion>,
+    deletions: Vec<TimestampedDeletion>,
+    /// The first one to expire by its age, the first to expire by its timestamp, and the one whose
+    /// timestamp is furthest in the past compared with when it was first seen.
+    earliest: Vec<TimestampedDeletion>,
 }
 
 impl Expiry {
-    fn new(deletions: &[DatedDeletion]) -> Self {
-        let dated = deletions.iter().filter(|(_, at)| *at != TimestampMs::NONE);
+    fn new(deletions: &[TimestampedDeletion]) -> Self {
+        let timestamped = deletions.iter().filter(|(_, at)| *at != TimestampMs::NONE);
         Self {
             ages: Ages::default(),
-            inherited: dated.map(|(deletion, _)| *deletion).collect(),
+            inherited: timestamped.map(|(deletion, _)| *deletion).collect(),
             trusted_since: None,
             deletions: Vec::new(),
             earliest: Vec::new(),
@@ -104,7 +104,7 @@ impl Expiry {
     }
 
     /// Records the current deletions.
-    fn update(&mut self, deletions: Vec<DatedDeletion>, now: Instant) {
+    fn update(&mut self, deletions: Vec<TimestampedDeletion>, now: Instant) {
         self.ages.update(now, deletions.iter().map(|(deletion, _)| *deletion));
         let seen_ms = |deletion: &Deletion| self.ages.first_seen[deletion].0.as_millis() as i64;
         let inherited = deletions.iter().filter(|(deletion, _)| self.inherited.contains(deletion));
@@ -131,26 +131,26 @@ impl Expiry {
         } else if self.trusted_since.is_none() {
             self.trusted_since = Some(now);
         }
-        // Until then, a broker that has observed a deletion may still correct its date.
-        let are_dates_final =
+        // Until then, a broker that has observed a deletion may still correct its timestamp.
+        let are_timestamps_final =
             self.trusted_since.is_some_and(|since| now.since(since) >= CORRECTION_WAIT);
         let cutoff_ms = match wall_time {
-            Some(wall_time) if are_dates_final => {
+            Some(wall_time) if are_timestamps_final => {
                 Some(wall_time.get().saturating_sub(delay.as_millis() as i64))
             }
             _ => None,
         };
         self.select(|(deletion, at)| {
-            let is_old_by_date = self.inherited.contains(&deletion)
+            let is_old_by_timestamp = self.inherited.contains(&deletion)
                 && cutoff_ms.is_some_and(|cutoff| at.get() <= cutoff);
             let is_old_by_age = now.since(self.ages.first_seen[&deletion]) >= delay;
-            (is_old_by_date || is_old_by_age).then_some(deletion)
+            (is_old_by_timestamp || is_old_by_age).then_some(deletion)
         })
     }
 
-    /// Returns the deletions that this process has seen happen, and whose dates are too early. Each
-    /// comes with its correct date.
-    fn misdated(&self, now: Instant, wall_time: TimestampMs) -> Vec<DatedDeletion> {
+    /// Returns the deletions that this process has seen happen, and whose timestamps are too early.
+    /// Each comes with its correct timestamp.
+    fn corrections(&self, now: Instant, wall_time: TimestampMs) -> Vec<TimestampedDeletion> {
         self.select(|(deletion, at)| {
             let corrected_ms =
                 wall_time.get() - now.since(self.ages.first_seen[&deletion]).as_millis() as i64;
@@ -162,7 +162,7 @@ impl Expiry {
 
     /// Returns the results of `choose`. It scans all deletions only if `choose` accepts one of the
     /// earliest.
-    fn select<T>(&self, choose: impl Fn(DatedDeletion) -> Option<T>) -> Vec<T> {
+    fn select<T>(&self, choose: impl Fn(TimestampedDeletion) -> Option<T>) -> Vec<T> {
         if self.earliest.iter().all(|first| choose(*first).is_none()) {
             return Vec::new();
         }
@@ -170,7 +170,7 @@ impl Expiry {
     }
 }
 
-fn deletions(image: &Image) -> Vec<DatedDeletion> {
+fn deletions(image: &Image) -> Vec<TimestampedDeletion> {
     let deleted = image.trash().oldest_first().into_iter();
     deleted
         .map(|trashed| ((trashed.topic.id, trashed.deleted_at), image.trash().kept_from(trashed)))
@@ -235,9 +235,9 @@ pub(super) async fn run(partitions: Arc<Partitions>, stored: StoredBytes) {
         // A clock that is unverified may be the wrong one, unless it is the only one.
         let now = platform.clock.now();
         if peers.clock_check.wrong_by(now).is_none() {
-            let misdated = expiry.misdated(now.instant, peers.wall_time());
-            if !misdated.is_empty() {
-                let request = RedateDeletions { topics: misdated };
+            let corrections = expiry.corrections(now.instant, peers.wall_time());
+            if !corrections.is_empty() {
+                let request = CorrectDeletionTimes { topics: corrections };
                 drop(controller.submit_within(request, CONTROLLER_WAIT).await);
             }
         }
@@ -394,23 +394,23 @@ mod tests {
     const LAST_WEEK: TimestampMs = TimestampMs(TODAY.0 - 7 * 86_400_000);
     const DELETION: Deletion = (TopicId::ZERO, LAST_WEEK);
 
-    /// Regression: a clock that was behind had dated the deletion, and a broker that started right
-    /// after it purged the topic.
+    /// Regression: a clock that was behind had timestamped the deletion, and a broker that started
+    /// right after it purged the topic.
     #[test]
-    fn a_starting_broker_waits_until_an_observer_has_corrected_the_date() {
-        let misdated = [(DELETION, LAST_WEEK)];
+    fn a_starting_broker_waits_until_an_observer_has_corrected_the_timestamp() {
+        let too_early = [(DELETION, LAST_WEEK)];
         let mut observer = Expiry::new(&[]);
-        let mut starting = Expiry::new(&misdated);
+        let mut starting = Expiry::new(&too_early);
         let start = Instant::default();
-        observer.update(misdated.to_vec(), start);
-        starting.update(misdated.to_vec(), start);
+        observer.update(too_early.to_vec(), start);
+        starting.update(too_early.to_vec(), start);
         assert_eq!(observer.expired(start, Some(TODAY), DELAY), []);
         assert_eq!(starting.expired(start, Some(TODAY), DELAY), []);
 
         // The observer needs a pass, and another if the controller does not respond.
         let late = start.after(2 * (INTERVAL + CONTROLLER_WAIT));
         assert_eq!(starting.expired(late, Some(TODAY), DELAY), []);
-        let corrected = observer.misdated(start, TODAY);
+        let corrected = observer.corrections(start, TODAY);
         assert_eq!(corrected, [(DELETION, TODAY)]);
         let after_the_wait = start.after(CORRECTION_WAIT);
         starting.update(corrected, after_the_wait);
@@ -435,11 +435,11 @@ mod tests {
 
     #[test]
     fn a_deletion_from_a_backup_counts_from_the_start_of_the_restored_cluster() {
-        let undated = [(DELETION, TimestampMs::NONE)];
+        let without_timestamp = [(DELETION, TimestampMs::NONE)];
         let start = Instant::default();
-        let mut expiry = Expiry::new(&undated);
-        expiry.update(undated.to_vec(), start);
-        assert_eq!(expiry.misdated(start, TODAY), [(DELETION, TODAY)]);
+        let mut expiry = Expiry::new(&without_timestamp);
+        expiry.update(without_timestamp.to_vec(), start);
+        assert_eq!(expiry.corrections(start, TODAY), [(DELETION, TODAY)]);
         assert_eq!(expiry.expired(start, Some(TODAY), DELAY), []);
         assert_eq!(expiry.expired(start.after(CORRECTION_WAIT), Some(TODAY), DELAY), []);
         assert_eq!(expiry.expired(start.after(DELAY), Some(TODAY), DELAY), [DELETION]);
@@ -447,8 +447,8 @@ mod tests {
 
     #[test]
     fn a_pass_without_an_expiry_looks_at_no_more_than_three_deletions() {
-        let dated = |ms| ((TopicId::ZERO, TimestampMs(ms)), TimestampMs(ms));
-        let all = Vec::from_iter((0..1000).map(dated));
+        let timestamped = |ms| ((TopicId::ZERO, TimestampMs(ms)), TimestampMs(ms));
+        let all = Vec::from_iter((0..1000).map(timestamped));
         let mut expiry = Expiry::new(&all[..500]);
         expiry.update(all[..700].to_vec(), Instant::default());
         expiry.update(all, Instant(INTERVAL));

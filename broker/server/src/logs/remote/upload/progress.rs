@@ -234,7 +234,7 @@ impl Partitions {
             partition.replace_remote_segments();
             hosted.upload.with(|state| state.copied_at = Some(Instant::now()));
         }
-        // The limit prevents an overflow when the wait is added to a date.
+        // The limit prevents an overflow when the wait is added to the current time.
         Some(wait.min(PendingRecords::AGE_MAX))
     }
 
