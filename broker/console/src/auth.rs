@@ -1,9 +1,10 @@
 //! Access control for the HTTP port.
 //!
 //! If access control lists are enabled, clients use basic authentication (RFC 7617), and their user
-//! needs `DESCRIBE` on `CLUSTER`. Without that, `READ` on any topic makes the user a [`Reader`].
-//! The brokers check all other permissions, because pages send their requests as that user
-//! ([`super::sessions`]). Health checks need no login, because supervisors have no credentials.
+//! needs `DESCRIBE` on `CLUSTER`. Without that, `READ` on any topic makes the user a
+//! [`RestrictedUser`]. The brokers check all other permissions, because pages send their requests
+//! as that user ([`super::sessions`]). Health checks need no login, because supervisors have no
+//! credentials.
 
 use std::sync::Arc;
 
@@ -27,7 +28,7 @@ use super::state::Console;
 /// Marks the request of a user who may read topics, but may not describe the cluster. It gets only
 /// the pages of records.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Reader;
+pub(crate) struct RestrictedUser;
 
 /// The extent to which the console acts on behalf of its users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,8 +123,8 @@ pub(crate) async fn require_login(
             Err(response) => return response,
         };
         principal = permissions.principal().expect("an authorizer checks the rights").to_owned();
-        if is_reader(broker, Requester { principal: &principal, host: from.address() }) {
-            request.extensions_mut().insert(Reader);
+        if is_restricted_user(broker, Requester { principal: &principal, host: from.address() }) {
+            request.extensions_mut().insert(RestrictedUser);
         } else if permissions
             .require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME)
             .is_err()
@@ -137,7 +138,7 @@ pub(crate) async fn require_login(
     next.run(request).await
 }
 
-fn is_reader(broker: &Broker, user: Requester<'_>) -> bool {
+fn is_restricted_user(broker: &Broker, user: Requester<'_>) -> bool {
     let image = broker.image();
     let cluster = (ResourceType::Cluster, CLUSTER_NAME);
     broker.authorizer().is_some_and(|authorizer| {

@@ -15,7 +15,7 @@ use server::Broker;
 use server::access::auth::Requester;
 
 use super::layout::layout;
-use crate::auth::{Mode, Reader};
+use crate::auth::{Mode, RestrictedUser};
 use crate::query::{ClusterQuery, sentence};
 use crate::state::Console;
 use crate::submissions::Fields;
@@ -33,7 +33,7 @@ pub(super) struct PageContext {
     /// True if the form that has redirected to this page has failed.
     pub(super) has_failed: bool,
     /// True if the user may not describe the cluster.
-    is_reader: bool,
+    is_restricted_user: bool,
 }
 
 /// A page that says why a request cannot be served.
@@ -59,8 +59,8 @@ impl FromRequestParts<Console> for PageContext {
         fields.extend(sent.unwrap_or_default());
         let console = console.clone();
         let broker = Arc::clone(broker);
-        let is_reader = parts.extensions.get::<Reader>().is_some();
-        Ok(Self { console, broker, user, allowance, mode, fields, has_failed, is_reader })
+        let is_restricted_user = parts.extensions.get::<RestrictedUser>().is_some();
+        Ok(Self { console, broker, user, allowance, mode, fields, has_failed, is_restricted_user })
     }
 }
 
@@ -69,12 +69,12 @@ impl PageContext {
     pub(super) async fn begin_query(&self) -> Result<ClusterQuery, PageError> {
         let cluster = self.console.sessions.for_reading(&self.broker, &self.user);
         let cluster_query = ClusterQuery::begin(&self.broker, cluster).await.map_err(|error| {
-            let cause = if self.is_reader { String::new() } else { sentence(&error) };
+            let cause = if self.is_restricted_user { String::new() } else { sentence(&error) };
             // The failure is the broker's own, whatever its error code says.
             let reason = format!("The console cannot use the inter-broker listener. {cause}");
             PageError(StatusCode::SERVICE_UNAVAILABLE, reason)
         })?;
-        Ok(if self.is_reader { cluster_query.into_redacted() } else { cluster_query })
+        Ok(if self.is_restricted_user { cluster_query.into_redacted() } else { cluster_query })
     }
 
     /// Returns whether the ACLs allow an operation. This only saves requests that would be denied:

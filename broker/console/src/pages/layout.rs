@@ -9,13 +9,13 @@ tokio::task_local! {
     pub(super) static BANNER: Markup;
     /// The result of the form that has redirected to the page.
     pub(super) static RESULT: Markup;
-    /// Set while a page is rendered for a reader, who must learn nothing about the cluster.
-    pub(super) static READER: ();
+    /// Set while rendering for a restricted user, who must learn nothing about the cluster.
+    pub(super) static RESTRICTED_USER: ();
 }
 
-/// Returns whether the page is rendered for a [reader](super::reader).
-pub(super) fn is_for_reader() -> bool {
-    READER.try_with(|()| ()).is_ok()
+/// Returns whether the page is rendered for a [restricted user](super::restricted_user).
+pub(super) fn is_for_restricted_user() -> bool {
+    RESTRICTED_USER.try_with(|()| ()).is_ok()
 }
 
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
@@ -41,7 +41,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                     a.skip href="#content" { "Skip to content" }
                     nav aria-label="Pages" {
                         a.brand href="/" { img src="/icon.svg" alt="" width="24" height="24"; span { "Sapwood" } }
-                        @if is_for_reader() {
+                        @if is_for_restricted_user() {
                             (entry("/topics", "Topics"))
                             (entry("/schemas", "Schemas"))
                         } @else {
@@ -59,7 +59,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         }
                     }
                 }
-                main id="content" { @if !is_for_reader() { (BANNER.try_with(Markup::clone).unwrap_or_default()) } (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
+                main id="content" { @if !is_for_restricted_user() { (BANNER.try_with(Markup::clone).unwrap_or_default()) } (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
                 footer { "Sapwood " (env!("CARGO_PKG_VERSION")) }
             }
         }

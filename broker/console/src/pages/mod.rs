@@ -30,12 +30,12 @@ mod paging;
 mod pipelines;
 mod queue;
 mod ranges;
-mod reader;
 mod record_query;
 mod record_row;
 mod records;
 mod replay;
 mod reset;
+mod restricted_user;
 mod runbooks;
 mod schema_text;
 mod search_bar;
@@ -64,7 +64,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 
 pub(crate) use admission::admit;
-pub(crate) use reader::confine;
+pub(crate) use restricted_user::confine;
 
 use super::auth::why_closed;
 use super::state::Console;
@@ -81,7 +81,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/topics", get(topics::page))
         .route("/topics/{topic}", get(topic::page))
         .route("/topics/{topic}/download", get(download::stream))
-        .route(reader::HOME, get(reader::page))
+        .route(restricted_user::HOME, get(restricted_user::page))
         .route("/topics/{topic}/search", get(search_stream::stream))
         .route("/topics/{topic}/tail", get(tail::stream))
         .route("/brokers", get(brokers::page))

@@ -9,7 +9,7 @@ use server::scheduling::TenantLimiter;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
-use super::layout::{is_for_reader, percent_encode, scrolling_table};
+use super::layout::{is_for_restricted_user, percent_encode, scrolling_table};
 use super::paging;
 use crate::query::ClusterQuery;
 use crate::search::PAGE_WORKERS;
@@ -127,7 +127,7 @@ impl From<RegistryError> for PageError {
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
         // The cause of an outage may name a broker.
-        if status.is_server_error() && is_for_reader() {
+        if status.is_server_error() && is_for_restricted_user() {
             Self(status, "The schema registry does not answer. Try again later.".into())
         } else {
             Self(status, format!("The schemas cannot be shown: {error}"))

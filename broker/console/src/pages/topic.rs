@@ -15,7 +15,7 @@ use protocol::ids::{NodeId, Offset, TopicPartition};
 use super::chart::throughput;
 use super::context::{PageContext, PageError, with_notes};
 use super::controls::tabs;
-use super::layout::{is_for_reader, scrolling_table};
+use super::layout::{is_for_restricted_user, scrolling_table};
 use super::widgets::{tile, title};
 use super::words::NONE_FOUND;
 use super::{clients, groups, numbers, records, store, subjects, topic_changes, words};
@@ -93,7 +93,7 @@ pub(super) fn heading(name: &str, here: &str) -> Markup {
         ("/acls", "ACLs"),
     ];
     let pages = pages.map(|(path, label)| (format!("/topics/{name}{path}"), label.to_owned()));
-    html! { (title("/topics", "Topics", name)) @if !is_for_reader() { (tabs(&pages, here)) } }
+    html! { (title("/topics", "Topics", name)) @if !is_for_restricted_user() { (tabs(&pages, here)) } }
 }
 
 /// Returns the size of each partition on its leader.

@@ -1,7 +1,7 @@
-//! The console of a reader: a user who may read topics, but may not describe the cluster.
+//! The console of a restricted user, who may read topics, but may not describe the cluster.
 //!
-//! A reader gets the records of those topics, the subjects that the schema registry shows it, and
-//! nothing else. Pages are refused unless they are listed here, so a new page is safe.
+//! Such a user gets the records of those topics, the subjects that the schema registry shows it,
+//! and nothing else. Pages are refused unless they are listed here, so a new page is safe.
 
 use axum::extract::Request;
 use axum::http::StatusCode;
@@ -11,16 +11,17 @@ use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 
 use super::context::{PageContext, PageError};
-use super::layout::{READER, layout, scrolling_table};
+use super::layout::{RESTRICTED_USER, layout, scrolling_table};
 use super::{add_security_headers, paging};
-use crate::auth::Reader;
+use crate::auth::RestrictedUser;
 
 /// The path of the list of readable topics.
 pub(super) const HOME: &str = "/records";
 
-/// Lets a reader through only to the pages of records and schemas, and to the files that they load.
+/// Lets a restricted user through only to the pages of records and schemas, and to the files that
+/// they load.
 pub(crate) async fn confine(request: Request, next: Next) -> Response {
-    if request.extensions().get::<Reader>().is_none() {
+    if request.extensions().get::<RestrictedUser>().is_none() {
         return next.run(request).await;
     }
     let path = request.uri().path().to_owned();
@@ -39,7 +40,7 @@ pub(crate) async fn confine(request: Request, next: Next) -> Response {
             }
         }
     };
-    add_security_headers(READER.scope((), respond).await).await
+    add_security_headers(RESTRICTED_USER.scope((), respond).await).await
 }
 
 /// Lists the topics that the user may read.
