@@ -10,7 +10,7 @@ use std::sync::Arc;
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId, TopicName};
 use protocol::placement::{self, State};
 
-use super::{Destination, announcement, fnv, lineage};
+use super::{Destination, empty_backup, fnv, lineage};
 use crate::metadata::backup::{Backup, BackupName, RetentionDefaults};
 use crate::metadata::{
     BackupRecord, ClusterRecord, ConfigRecord, ConfigResource, Image, PartitionRecord, ProducerIds,
@@ -75,8 +75,8 @@ pub fn image(name: &BackupName, backup: &Backup, to: &Destination) -> Restored {
         }
     }
 
-    // The announcement counts as the new cluster's first backup, so it is not foreign there.
-    let BackupName { series, backup_generation, time, .. } = announcement(name, to);
+    // The empty backup counts as the new cluster's first backup, so it is not foreign there.
+    let BackupName { series, backup_generation, time, .. } = empty_backup(name, to);
     image.fold(&BackupRecord { series, backup_generation, time }.into());
     // This lets `is_ancestor` recognize the restored backup, and the earlier ones of its cluster.
     let origin = BackupRecord {

@@ -37,7 +37,7 @@ impl Destination {
 
 /// Returns the empty backup that a restore writes first, so that the old cluster stops its garbage
 /// collections. Its incremental series identifies the restore.
-pub fn announcement(backup: &BackupName, to: &Destination) -> BackupName {
+pub fn empty_backup(backup: &BackupName, to: &Destination) -> BackupName {
     let mut identity = Vec::new();
     backup.key().put(&mut identity);
     to.cluster_id.put(&mut identity);

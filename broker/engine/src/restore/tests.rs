@@ -181,19 +181,19 @@ fn committed(
 }
 
 #[test]
-fn the_announcement_identifies_a_restore_and_is_the_only_own_backup() {
-    let announced = announcement(&name(), &to(&[4, 5]));
-    assert_eq!((announced.backup_generation, announced.kind), (8, BackupKind::Empty));
+fn the_empty_backup_identifies_a_restore_and_is_the_only_own_backup() {
+    let empty = empty_backup(&name(), &to(&[4, 5]));
+    assert_eq!((empty.backup_generation, empty.kind), (8, BackupKind::Empty));
     let image = restored(&[5, 4]);
-    assert!(announced.is_own(image.remote()) && !name().is_own(image.remote()));
+    assert!(empty.is_own(image.remote()) && !name().is_own(image.remote()));
     let racks = vec![(NodeId(4), None), (NodeId(5), Some("a".into()))];
     for other in [
-        announcement(&name(), &to(&[4])),
-        announcement(&name(), &Destination { brokers: racks, ..to(&[]) }),
-        announcement(&name(), &Destination { cluster_id: "other".into(), ..to(&[4, 5]) }),
-        announcement(&BackupName { backup_generation: 6, ..name() }, &to(&[4, 5])),
+        empty_backup(&name(), &to(&[4])),
+        empty_backup(&name(), &Destination { brokers: racks, ..to(&[]) }),
+        empty_backup(&name(), &Destination { cluster_id: "other".into(), ..to(&[4, 5]) }),
+        empty_backup(&BackupName { backup_generation: 6, ..name() }, &to(&[4, 5])),
     ] {
-        assert_ne!(other.series, announced.series);
+        assert_ne!(other.series, empty.series);
     }
 }
 

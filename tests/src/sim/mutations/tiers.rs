@@ -149,11 +149,11 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "self.listing.clone()",
     },
     Mutation {
-        description: "a restore checks its backup before its announcement has arrived",
+        description: "a restore checks the chosen backup before its empty backup has arrived",
         by: By::Backups,
         file: "broker/server/src/backups/restore/mod.rs",
-        place: "«requests::put(store, &announcement.key(), Backup::default().encode()).await?»;",
-        wrong: "let (store, key) = (platform.store.clone().ok_or(RestoreError::NoStore)?, announcement.key()); \
+        place: "«requests::put(store, &empty_backup.key(), Backup::default().encode()).await?»;",
+        wrong: "let (store, key) = (platform.store.clone().ok_or(RestoreError::NoStore)?, empty_backup.key()); \
                 tokio::spawn(async move { store.put(&key, vec![Backup::default().encode()]).await });",
     },
 ];

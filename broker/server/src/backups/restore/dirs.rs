@@ -37,7 +37,7 @@ impl ErasableDirs {
         disk: AnyDisk,
         config: &BrokerConfig,
         cluster_id: ClusterId,
-        announcement: &BackupName,
+        empty_backup: &BackupName,
     ) -> Result<Option<Self>, RestoreError> {
         let mut log_dirs = Vec::new();
         for path in &config.cluster.log_dirs {
@@ -51,7 +51,7 @@ impl ErasableDirs {
 
         // An interrupted restore may have written its metadata already. It must still be repeated.
         let was_interrupted = dirs.unfinished().next().is_some();
-        if !was_interrupted && dirs.is_restored(announcement)? {
+        if !was_interrupted && dirs.is_restored(empty_backup)? {
             return Ok(None);
         }
         for dir in dirs.all() {
@@ -92,13 +92,13 @@ impl ErasableDirs {
     }
 
     /// Returns whether this restore has finished earlier. Fails if a different one has.
-    fn is_restored(&self, announcement: &BackupName) -> Result<bool, RestoreError> {
+    fn is_restored(&self, empty_backup: &BackupName) -> Result<bool, RestoreError> {
         let path = &self.metadata_dir;
         let operation = "read the adopted metadata";
         let unreadable = |error| OpenError::Io { path: path.clone(), operation, error };
         match Adopted::read(&self.disk, path).map_err(unreadable)? {
             // The node was restored, and has not joined its cluster yet.
-            Some(adopted) if announcement.is_own(adopted.image.remote()) => Ok(true),
+            Some(adopted) if empty_backup.is_own(adopted.image.remote()) => Ok(true),
             Some(adopted) if adopted.is_restored() => Err(RestoreError::OtherRestore(path.clone())),
             // The metadata was adopted from Apache Kafka.
             Some(_) => Ok(false),

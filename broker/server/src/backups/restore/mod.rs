@@ -5,8 +5,8 @@
 //!
 //! 1. Lock the dirs, and refuse those with other data (`dirs`). Refuse a new cluster that has
 //!    already run, and a backup that the store lacks.
-//! 2. Write the *announcement*: an empty backup of the new cluster. The old cluster, if it is
-//!    alive, sees a foreign backup, and collects no more garbage.
+//! 2. Write an empty backup of the new cluster. The old cluster, if it is alive, sees a
+//!    foreign backup, and collects no more garbage.
 //! 3. Read the backup, and check that its objects exist (`source`). Before step 2, the old cluster
 //!    could still delete an object after this check.
 //! 4. Decide which ranges of which objects each log needs (`layout`, `plan`).
@@ -185,11 +185,11 @@ impl Restore<'_> {
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<Outcome, RestoreError> {
         let Self { platform, config, request, .. } = *self;
-        let announcement = engine::restore::announcement(&request.backup, &request.to);
+        let empty_backup = engine::restore::empty_backup(&request.backup, &request.to);
 
-        // Step 1. An announcement stops the garbage collection of a live cluster, so every check
+        // Step 1. An empty backup stops the garbage collection of a live cluster, so every check
         // that needs none comes first.
-        let Some(dirs) = self.lock(announcement.clone()).await? else {
+        let Some(dirs) = self.lock(empty_backup.clone()).await? else {
             return Ok(Outcome { was_restored_before: true, ..Outcome::default() });
         };
         self.check_brokers()?;
@@ -198,7 +198,7 @@ impl Restore<'_> {
 
         // Step 2. A rehearsal writes nothing, so its objects have no such protection.
         if !config.remote.store_read_only {
-            requests::put(store, &announcement.key(), Backup::default().encode()).await?;
+            requests::put(store, &empty_backup.key(), Backup::default().encode()).await?;
         }
 
         // Steps 3 and 4.
@@ -217,7 +217,7 @@ impl Restore<'_> {
         // Step 7.
         assert!(request.accepts_loss || losses.is_empty(), "only the operator can accept a loss");
         let mut records = drop_incomplete_remote_logs(&image, &losses);
-        records.push(fingerprint(&announcement, &source, request.downloads, &losses).into());
+        records.push(fingerprint(&empty_backup, &source, request.downloads, &losses).into());
         let image = image.apply(&records);
         let partitions = logs.len();
         let aborted_transactions = logs.iter().map(|log| log.aborted_transactions).sum();
@@ -278,11 +278,11 @@ impl Restore<'_> {
     }
 
     /// Locks the dirs. Returns `None` if the node already belongs to the new cluster.
-    async fn lock(&self, announcement: BackupName) -> Result<Option<ErasableDirs>, RestoreError> {
+    async fn lock(&self, empty_backup: BackupName) -> Result<Option<ErasableDirs>, RestoreError> {
         let disk = self.disk.clone();
         let cluster_id = self.cluster_id()?;
         let config = Box::new(self.config.clone());
-        let lock = move || ErasableDirs::lock(disk, &config, cluster_id, &announcement);
+        let lock = move || ErasableDirs::lock(disk, &config, cluster_id, &empty_backup);
         blocking(&self.platform.workers, lock).await
     }
 
@@ -412,13 +412,13 @@ fn drop_incomplete_remote_logs(image: &Image, losses: &BTreeMap<Key, Loss>) -> V
 /// An object may vanish between the restores of two nodes. Their logs would then have different
 /// abort markers in the same epoch, which replication does not notice.
 fn fingerprint(
-    announcement: &BackupName,
+    empty_backup: &BackupName,
     source: &Source,
     downloads: bool,
     losses: &BTreeMap<Key, Loss>,
 ) -> BackupRecord {
     let mut hash = digest::Context::new(&digest::SHA256);
-    hash.update(announcement.key().as_bytes());
+    hash.update(empty_backup.key().as_bytes());
     hash.update(&[u8::from(downloads)]);
     for ((topic, index), (remote_segment, _)) in &source.overlong_segments {
         hash.update(format!(" {topic} {index} from {}", remote_segment.first).as_bytes());
@@ -430,7 +430,7 @@ fn fingerprint(
         }
     }
     let series = *hash.finish().as_ref().first_chunk().expect("the hash has 32 bytes");
-    let BackupName { backup_generation, time, .. } = *announcement;
+    let BackupName { backup_generation, time, .. } = *empty_backup;
     BackupRecord { series: Uuid::from_bytes(series), backup_generation, time }
 }
 

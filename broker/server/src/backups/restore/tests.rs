@@ -565,7 +565,7 @@ async fn a_rehearsal_writes_nothing_to_the_store() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_backup_that_the_store_lacks_is_refused_without_an_announcement() {
+async fn a_backup_that_the_store_lacks_is_refused_before_an_empty_backup_is_written() {
     let setup = varied();
     let result = setup.restore_as_stored(&MemDisk::new()).await;
     assert!(matches!(result, Err(RestoreError::NoBackup(_))), "{result:?}");

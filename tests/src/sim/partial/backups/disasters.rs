@@ -107,7 +107,7 @@ async fn restore_during_gc(scenario: &mut Scenario<'_>, second: &mut Harness) ->
     scenario.watch(PROMPTLY, |_| false).await.map(drop)
 }
 
-/// Holds up the announcement of a restore, while the original expires the chosen backup and collects
+/// Delays the empty backup of a restore, while the original expires the chosen backup and collects
 /// garbage.
 async fn gc_during_restore(scenario: &mut Scenario<'_>, second: &mut Harness) -> Result<()> {
     let bucket = second.world.bucket.clone();

@@ -39,7 +39,7 @@ async fn directories_with_the_data_of_another_cluster_are_left_alone() {
     let store = files(&folder.root());
     assert_refused();
     assert_unchanged(&dir, &data);
-    // An announcement would stop the garbage collections of the old cluster.
+    // An empty backup would stop the garbage collections of the old cluster.
     assert_unchanged(&folder.root(), &store);
     old.broker.restart().expect("the broker restarts");
     old.log.assert_has(0..64).await;
