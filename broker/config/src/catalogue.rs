@@ -32,7 +32,7 @@ pub enum Owner {
 
 /// The documentation of a key.
 #[derive(Clone, Copy, Debug)]
-pub struct Page {
+pub struct KeyInfo {
     /// The kind of resource that the key belongs to.
     pub owner: Owner,
     /// The chapter of `docs/reference/configuration.md` that describes the key.
@@ -44,30 +44,30 @@ pub struct Page {
     pub counterpart: Option<&'static str>,
 }
 
-/// Returns a page for every key that has a definition: broker keys first, then topic, group and
-/// client metrics keys.
-pub fn pages() -> impl Iterator<Item = Page> {
+/// Returns every key that has a definition: broker keys first, then topic, group and client metrics
+/// keys.
+pub fn keys() -> impl Iterator<Item = KeyInfo> {
     let broker = SECTIONS.iter().flat_map(|section| {
-        section.definitions.iter().map(|definition| Page {
+        section.definitions.iter().map(|definition| KeyInfo {
             owner: Owner::Broker,
             chapter: section.title,
             definition,
             counterpart: topic_key(definition.key),
         })
     });
-    let topic = TOPIC_DEFINITIONS.iter().map(|topic| Page {
+    let topic = TOPIC_DEFINITIONS.iter().map(|topic| KeyInfo {
         owner: Owner::Topic,
         chapter: "Topic keys",
         definition: &topic.definition,
         counterpart: topic.broker_key,
     });
-    let group = GROUP_DEFINITIONS.iter().map(|group| Page {
+    let group = GROUP_DEFINITIONS.iter().map(|group| KeyInfo {
         owner: Owner::Group,
         chapter: "Group keys",
         definition: &group.definition,
         counterpart: group.broker_key,
     });
-    let metrics = CLIENT_METRICS_DEFINITIONS.iter().map(|definition| Page {
+    let metrics = CLIENT_METRICS_DEFINITIONS.iter().map(|definition| KeyInfo {
         owner: Owner::ClientMetrics,
         chapter: "Client metrics",
         definition,
@@ -83,13 +83,13 @@ fn topic_key(broker_key: &str) -> Option<&'static str> {
         .map(|topic| topic.definition.key)
 }
 
-/// Returns the pages of a key; none if the key is unknown. `listener.name.<listener>.<key>` has the
-/// page of `<key>`.
-pub fn find(key: &str) -> Vec<Page> {
-    let named: Vec<Page> = pages().filter(|page| page.definition.key == key).collect();
+/// Returns the entries of a key; none if the key is unknown. `listener.name.<listener>.<key>` has
+/// the entry of `<key>`.
+pub fn find(key: &str) -> Vec<KeyInfo> {
+    let named: Vec<KeyInfo> = keys().filter(|info| info.definition.key == key).collect();
     match classify(key) {
         KeyKind::Listener(definition) if named.is_empty() => {
-            pages().filter(|page| page.definition.key == definition.key).collect()
+            keys().filter(|info| info.definition.key == definition.key).collect()
         }
         _ => named,
     }
@@ -97,11 +97,11 @@ pub fn find(key: &str) -> Vec<Page> {
 
 /// Returns a sentence that suggests known keys similar to an unknown one.
 pub fn suggestion(key: &str) -> String {
-    let others = pages().filter(|page| page.owner != Owner::Broker).map(|page| page.definition.key);
+    let others = keys().filter(|info| info.owner != Owner::Broker).map(|info| info.definition.key);
     suggest::suggestion(key, broker_keys().chain(others))
 }
 
-impl Page {
+impl KeyInfo {
     /// Returns the unit of the value; `None` if it is not a number or has no unit.
     pub fn unit(&self) -> Option<&'static str> {
         // Kafka puts the unit at the end of the name.
@@ -149,8 +149,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_of_both_brokers_and_topics_has_two_pages() {
-        let owners: Vec<Owner> = find("compression.type").iter().map(|page| page.owner).collect();
+    fn a_key_of_both_brokers_and_topics_has_two_entries() {
+        let owners: Vec<Owner> = find("compression.type").iter().map(|info| info.owner).collect();
         assert_eq!(owners, [Owner::Broker, Owner::Topic]);
         assert_eq!(find("log.retention.ms")[0].counterpart, Some("retention.ms"));
         assert_eq!(
@@ -162,14 +162,14 @@ mod tests {
 
     #[test]
     fn units_match_the_descriptions() {
-        for page in pages() {
-            let doc = page.definition.doc;
+        for info in keys() {
+            let doc = info.definition.doc;
             for unit in ["milliseconds", "seconds", "minutes", "hours", "bytes per second"] {
                 let names_unit = doc.contains(&format!(" in {unit}"));
                 assert!(
-                    !names_unit || page.unit() == Some(unit),
+                    !names_unit || info.unit() == Some(unit),
                     "the description of {} says {unit}",
-                    page.definition.key
+                    info.definition.key
                 );
             }
         }
@@ -177,12 +177,12 @@ mod tests {
 
     #[test]
     fn durations_have_a_unit() {
-        for page in pages().filter(|page| page.unit().is_none()) {
-            let time = page.definition.doc.starts_with(" The interval")
-                || page.definition.doc.contains(" time ");
+        for info in keys().filter(|info| info.unit().is_none()) {
+            let time = info.definition.doc.starts_with(" The interval")
+                || info.definition.doc.contains(" time ");
             let is_number =
-                !matches!(page.definition.kind, Kind::Boolean | Kind::String | Kind::List);
-            assert!(!(time && is_number), "{} has no unit", page.definition.key);
+                !matches!(info.definition.kind, Kind::Boolean | Kind::String | Kind::List);
+            assert!(!(time && is_number), "{} has no unit", info.definition.key);
         }
     }
 }

@@ -115,16 +115,16 @@ impl CheckConfig {
 }
 
 fn row(entry: &Entry) -> [Cell; 7] {
-    let page = catalogue::find(entry.key).into_iter().find(|page| page.owner == Owner::Broker);
-    let page = page.expect("every entry of a report is a broker key");
+    let info = catalogue::find(entry.key).into_iter().find(|info| info.owner == Owner::Broker);
+    let info = info.expect("every entry of a report is a broker key");
     [
         entry.full_key.as_str().into(),
         Cell::setting(entry.key, entry.value.as_deref()),
         entry.origin.as_ref().map_or("default".into(), ToString::to_string).into(),
-        Cell::setting(entry.key, page.definition.default),
-        page.changed().into(),
+        Cell::setting(entry.key, info.definition.default),
+        info.changed().into(),
         class(entry.class).into(),
-        page.definition.doc.trim().into(),
+        info.definition.doc.trim().into(),
     ]
 }
 

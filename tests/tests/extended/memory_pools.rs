@@ -336,7 +336,7 @@ async fn a_user_without_permissions_cannot_fill_the_memory_with_extensions() {
 }
 
 #[tokio::test]
-async fn a_large_request_for_tails_is_refused_without_the_permission_of_a_node() {
+async fn a_large_request_for_unread_records_is_refused_without_the_permission_of_a_node() {
     let it = Fixture::start(1, &WITH_ACLS).await;
     let offsets = (0..1_000_000).collect();
     let partitions = vec![CommittedOffsets { topic: LOGS.into(), partition: 0, offsets }];

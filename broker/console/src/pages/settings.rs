@@ -8,7 +8,7 @@ use axum::response::Redirect;
 use client::Error;
 use client::admin::{ConfigChange, ConfigEntry, ConfigSource, Resource};
 use client::cluster::Topic;
-use config::catalogue::{self, Owner, Page};
+use config::catalogue::{self, KeyInfo, Owner};
 use config::{Class, Update};
 use futures::future::join;
 use maud::{Markup, html};
@@ -41,7 +41,7 @@ struct SettingsPage<'a> {
 }
 
 /// A setting with its documentation.
-type Line<'a> = (&'a ConfigEntry, Option<&'a Page>);
+type Line<'a> = (&'a ConfigEntry, Option<&'a KeyInfo>);
 
 pub(super) async fn of_topic(
     Path(name): Path<String>,
@@ -166,7 +166,7 @@ async fn describe(
 /// DescribeConfigs returns only those that are set.
 fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<ConfigEntry> {
     let definitions =
-        catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.definition);
+        catalogue::keys().filter(|info| info.owner == Owner::Broker).map(|info| info.definition);
     for definition in definitions.filter(|definition| {
         definition.update == Update::ClusterWide && definition.class == Class::Supported
     }) {
@@ -196,10 +196,10 @@ impl SettingsPage<'_> {
         let editor = entries.iter().find(|entry| entry.name == fields.text("key"));
         let editor = editor.map(|entry| self.editor(entry));
         entries.retain(|entry| entry.name.contains(fields.text("q").trim()));
-        let pages = catalogue::pages().filter(|page| page.owner == self.owner);
-        let pages: BTreeMap<_, _> = pages.map(|page| (page.definition.key, page)).collect();
+        let infos = catalogue::keys().filter(|info| info.owner == self.owner);
+        let infos: BTreeMap<_, _> = infos.map(|info| (info.definition.key, info)).collect();
         let mut lines: Vec<Line<'_>> =
-            entries.iter().map(|entry| (entry, pages.get(&*entry.name))).collect();
+            entries.iter().map(|entry| (entry, infos.get(&*entry.name))).collect();
         lines.sort_by_key(|line| {
             (section(line), line.0.source != self.source, line.0.name.as_str())
         });
@@ -232,13 +232,13 @@ impl SettingsPage<'_> {
         };
         let body = html! {
             @for (at, line) in lines.iter().enumerate() {
-                @let (entry, page) = line;
+                @let (entry, info) = line;
                 @if at == 0 || section(&lines[at - 1]) != section(line) {
                     tr { th colspan="4" scope="colgroup" { (section(line).unwrap_or("Explicitly set")) } }
                 }
                 tr {
-                    td.name.setting title=[page.map(|page| page.definition.doc.trim())] { code { (entry.name) } }
-                    td.name.setting { (value(entry, *page)) }
+                    td.name.setting title=[info.map(|info| info.definition.doc.trim())] { code { (entry.name) } }
+                    td.name.setting { (value(entry, *info)) }
                     td.wide {
                         @if entry.source != ConfigSource::Unknown { span.state.good[entry.source == self.source] { (entry.source) } }
                     }
@@ -255,13 +255,13 @@ impl SettingsPage<'_> {
 
     /// Renders the description of a key, and the form that changes it.
     fn editor(&self, entry: &ConfigEntry) -> Markup {
-        let page = catalogue::find(&entry.name).into_iter().find(|page| page.owner == self.owner);
+        let info = catalogue::find(&entry.name).into_iter().find(|info| info.owner == self.owner);
         let typed = self.context.has_failed.then(|| self.context.fields.text("value"));
         let controls = html! {
             input type="hidden" name="key" value=(entry.name);
             (self.broker_field())
             label {
-                span { "Value" @if let Some(unit) = page.and_then(|page| page.unit()) { ", in " (unit) } }
+                span { "Value" @if let Some(unit) = info.and_then(|info| info.unit()) { ", in " (unit) } }
                 input name="value" type=(if entry.sensitive { "password" } else { "text" }) autocomplete="off"
                     value=[typed.or(entry.value.as_deref()).filter(|_| !entry.sensitive)];
             }
@@ -271,10 +271,10 @@ impl SettingsPage<'_> {
         html! {
             section.panel {
                 h2 { code { (entry.name) } }
-                @if let Some(page) = page {
+                @if let Some(info) = info {
                     // Code spans are the only Markdown that is worth rendering here.
-                    p { @for (at, part) in page.definition.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
-                    @if let Class::NoEffect(reason) = page.definition.class { p.bad { "This key has no effect. " (reason) } }
+                    p { @for (at, part) in info.definition.doc.split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
+                    @if let Class::NoEffect(reason) = info.definition.class { p.bad { "This key has no effect. " (reason) } }
                 }
                 @if entry.read_only {
                     p.quiet { "To change this key, edit the broker's configuration file and restart the broker." }
@@ -287,14 +287,14 @@ impl SettingsPage<'_> {
 }
 
 /// Returns the heading above a key that has its default value; `None` if the key is set.
-fn section((entry, page): &Line<'_>) -> Option<&'static str> {
-    let chapter = page.filter(|page| page.owner == Owner::Broker).map(|page| page.chapter);
+fn section((entry, info): &Line<'_>) -> Option<&'static str> {
+    let chapter = info.filter(|info| info.owner == Owner::Broker).map(|info| info.chapter);
     let is_default = matches!(entry.source, ConfigSource::Default | ConfigSource::Unknown);
     is_default.then(|| chapter.unwrap_or("Defaults"))
 }
 
-fn value(entry: &ConfigEntry, page: Option<&Page>) -> Markup {
-    let readable = |value: &str| numbers::setting(&entry.name, value.parse().ok()?, page?.unit());
+fn value(entry: &ConfigEntry, info: Option<&KeyInfo>) -> Markup {
+    let readable = |value: &str| numbers::setting(&entry.name, value.parse().ok()?, info?.unit());
     html! {
         @match entry.value.as_deref() {
             _ if entry.sensitive => i.quiet { "secret" },

@@ -39,7 +39,7 @@ fn find(key: &str) -> Vec<Page> {
     known.iter().map(page).chain(removed.map(removed_key_page)).collect()
 }
 
-fn page(key: &catalogue::Page) -> Page {
+fn page(key: &catalogue::KeyInfo) -> Page {
     let definition = key.definition;
     let is_broker = key.owner == Owner::Broker;
     let default = match definition.default {

@@ -1,6 +1,6 @@
 //! The properties of a configuration key, as text.
 
-use config::catalogue::{Owner, Page};
+use config::catalogue::{KeyInfo, Owner};
 use config::{Check, Class};
 
 /// Returns the owner of a key, in a word or two.
@@ -23,14 +23,14 @@ pub(in crate::commands) fn class(class: Class) -> &'static str {
 }
 
 /// Returns the reason why a key has no effect, or is refused.
-pub(super) fn reason(page: &Page) -> Option<&'static str> {
-    match page.definition.class {
+pub(super) fn reason(info: &KeyInfo) -> Option<&'static str> {
+    match info.definition.class {
         Class::Supported => None,
         Class::NoEffect(reason) | Class::Refused(reason) => Some(reason),
     }
 }
 
 /// Describes the allowed values, if the key accepts only some values of its type.
-pub(super) fn range(page: &Page) -> Option<String> {
-    (page.definition.check != Check::Any).then(|| page.definition.check.describe())
+pub(super) fn range(info: &KeyInfo) -> Option<String> {
+    (info.definition.check != Check::Any).then(|| info.definition.check.describe())
 }

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs};
-use config::catalogue::{Page, pages};
+use config::catalogue::{KeyInfo, keys};
 use regex::Regex;
 
 use super::labels::{class, owner, range};
@@ -33,21 +33,21 @@ const COLUMNS: &[Column] = &[
 
 impl List {
     pub(super) fn print(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let wanted = |page: &Page| {
-            self.pattern.as_ref().is_none_or(|regex| regex.is_match(page.definition.key))
+        let wanted = |info: &KeyInfo| {
+            self.pattern.as_ref().is_none_or(|regex| regex.is_match(info.definition.key))
         };
         let mut listing = Listing::new(COLUMNS);
-        for page in pages().filter(wanted) {
+        for info in keys().filter(wanted) {
             listing.row([
-                page.definition.key.into(),
-                owner(page.owner).into(),
-                page.definition.kind.name().into(),
-                Cell::setting(page.definition.key, page.definition.default),
-                page.changed().into(),
-                class(page.definition.class).into(),
-                page.unit().into(),
-                range(&page).into(),
-                page.definition.doc.trim().into(),
+                info.definition.key.into(),
+                owner(info.owner).into(),
+                info.definition.kind.name().into(),
+                Cell::setting(info.definition.key, info.definition.default),
+                info.changed().into(),
+                class(info.definition.class).into(),
+                info.unit().into(),
+                range(&info).into(),
+                info.definition.doc.trim().into(),
             ]);
         }
         Ok(self.output.print(out, &listing)?)

@@ -160,8 +160,8 @@ impl Export {
                 feature_level,
             })
         });
-        let own = catalogue::pages().filter(|page| page.definition.is_sapwood_specific());
-        let own_keys = own.map(|page| page.definition.key).collect();
+        let own = catalogue::keys().filter(|info| info.definition.is_sapwood_specific());
+        let own_keys = own.map(|info| info.definition.key).collect();
         let mut export = Self {
             records: records.collect(),
             voters,
