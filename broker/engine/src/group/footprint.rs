@@ -286,7 +286,7 @@ fn growth_by_streams(stored: Option<&StoredGroup>, heartbeat: &StreamsHeartbeat)
     let request = &heartbeat.request;
     let group = stored.and_then(StoredGroup::streams);
     let topology = request.topology.as_ref().map_or(0, |topology| {
-        let known = group.and_then(|group| group.work.as_ref());
+        let known = group.and_then(|group| group.partitions_or_topology.as_ref());
         topology_bytes(topology).saturating_sub(known.map_or(0, topology_bytes))
     });
     let tags = request.client_tags.iter().flatten().flat_map(|tag| [&tag.key, &tag.value]);
@@ -372,15 +372,16 @@ fn consumer_bytes(group: &ConsumerGroup) -> usize {
 fn roster_bytes<K: Kind>(
     roster: &Roster<K>,
     measure_member: fn(&K::Member) -> usize,
-    measure_work: fn(&K::Work) -> usize,
+    measure_partitions_or_topology: fn(&K::PartitionsOrTopology) -> usize,
 ) -> usize {
     let members =
         roster.members.iter().map(|(id, member)| member_bytes(id) + measure_member(member));
     let targets = roster.targets.values().map(record_bytes);
     let current = roster.current.values().map(record_bytes);
-    let work = roster.work.as_ref().map_or(0, measure_work);
+    let group_wide =
+        roster.partitions_or_topology.as_ref().map_or(0, measure_partitions_or_topology);
     let holders = roster.holders.len() * INDEX_BYTES;
-    2 * TABLES_BYTES + work + holders + members.chain(targets).chain(current).sum::<usize>()
+    2 * TABLES_BYTES + group_wide + holders + members.chain(targets).chain(current).sum::<usize>()
 }
 
 fn share_member_bytes(member: &ShareMemberValue) -> usize {

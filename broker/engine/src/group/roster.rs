@@ -31,15 +31,15 @@ impl<K, V: RecordValue<Key = K> + Clone + Debug + Default + Eq> Value<K> for V {
 pub trait Kind: Clone + Debug + Default + Eq {
     /// The group epoch.
     type Group: Value<GroupKey>;
-    /// The partitions or the topology of the whole group.
-    type Work: Value<GroupKey>;
+    /// The partitions in which a share group has a state, or the topology of a streams group.
+    type PartitionsOrTopology: Value<GroupKey>;
     /// The group epoch that the targets were computed for.
     type TargetEpoch: Value<GroupKey>;
     /// A member.
     type Member: Value<MemberKey>;
-    /// The work that a member should have.
+    /// The target assignment of a member.
     type Target: Value<MemberKey>;
-    /// The work that a member has.
+    /// The current assignment of a member.
     type Current: Value<MemberKey>;
 
     /// Returns the group epoch.
@@ -72,7 +72,7 @@ pub trait Kind: Clone + Debug + Default + Eq {
 #[expect(missing_docs, reason = "`Kind` describes the values")]
 pub enum Entry<K: Kind> {
     Group(Option<K::Group>),
-    Work(Option<K::Work>),
+    PartitionsOrTopology(Option<K::PartitionsOrTopology>),
     TargetEpoch(Option<K::TargetEpoch>),
     Member(MemberId, Option<K::Member>),
     Target(MemberId, Option<K::Target>),
@@ -84,7 +84,7 @@ pub enum Entry<K: Kind> {
 #[expect(missing_docs, reason = "`Kind` describes the values")]
 pub struct Roster<K: Kind> {
     pub group: Option<K::Group>,
-    pub work: Option<K::Work>,
+    pub partitions_or_topology: Option<K::PartitionsOrTopology>,
     pub target_epoch: Option<K::TargetEpoch>,
     pub members: BTreeMap<MemberId, Arc<K::Member>>,
     pub targets: BTreeMap<MemberId, K::Target>,
@@ -106,7 +106,7 @@ impl<K: Kind> Entry<K> {
         let key_of = |member: &str| MemberKey { group_id: text(group), member_id: text(member) };
         match self {
             Self::Group(value) => record(&of_group, value),
-            Self::Work(value) => record(&of_group, value),
+            Self::PartitionsOrTopology(value) => record(&of_group, value),
             Self::TargetEpoch(value) => record(&of_group, value),
             Self::Member(id, value) => record(&key_of(id), value),
             Self::Target(id, value) => record(&key_of(id), value),
@@ -134,7 +134,9 @@ impl<K: Kind> Entry<K> {
         }
         let entry = match kind {
             _ if kind == K::Group::KIND => Self::Group(decode(value(), Ok)?),
-            _ if kind == K::Work::KIND => Self::Work(decode(value(), Ok)?),
+            _ if kind == K::PartitionsOrTopology::KIND => {
+                Self::PartitionsOrTopology(decode(value(), Ok)?)
+            }
             _ if kind == K::TargetEpoch::KIND => Self::TargetEpoch(decode(value(), Ok)?),
             _ => return Ok(None),
         };
@@ -171,7 +173,7 @@ impl<K: Kind> Roster<K> {
     fn apply(&mut self, entry: &Entry<K>) {
         match entry {
             Entry::Group(value) => self.group.clone_from(value),
-            Entry::Work(value) => self.work.clone_from(value),
+            Entry::PartitionsOrTopology(value) => self.partitions_or_topology.clone_from(value),
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
             Entry::Member(id, value) => {
                 let old = self.members.get(id).map(Arc::as_ref);
@@ -202,7 +204,7 @@ impl<K: Kind> Roster<K> {
         );
         ids.into_iter().flat_map(|id| Entry::without(&id)).chain([
             Entry::TargetEpoch(None),
-            Entry::Work(None),
+            Entry::PartitionsOrTopology(None),
             Entry::Group(None),
         ])
     }
@@ -213,7 +215,7 @@ pub(super) struct Draft<'a, K: Kind> {
     /// The roster without the changes; `None` for a new group.
     pub(super) before: Option<&'a Roster<K>>,
     pub(super) group: Option<K::Group>,
-    work: Option<Cow<'a, K::Work>>,
+    partitions_or_topology: Option<Cow<'a, K::PartitionsOrTopology>>,
     pub(super) target_epoch: Option<K::TargetEpoch>,
     pub(super) members: Overlay<'a, Arc<K::Member>>,
     pub(super) targets: Overlay<'a, K::Target>,
@@ -226,7 +228,9 @@ impl<'a, K: Kind> Draft<'a, K> {
         Self {
             before: roster,
             group: roster.and_then(|stored| stored.group.clone()),
-            work: roster.and_then(|stored| stored.work.as_ref()).map(Cow::Borrowed),
+            partitions_or_topology: roster
+                .and_then(|stored| stored.partitions_or_topology.as_ref())
+                .map(Cow::Borrowed),
             target_epoch: roster.and_then(|stored| stored.target_epoch.clone()),
             members: Overlay::of(roster.map(|stored| &stored.members)),
             targets: Overlay::of(roster.map(|stored| &stored.targets)),
@@ -243,8 +247,8 @@ impl<'a, K: Kind> Draft<'a, K> {
         self.target_epoch.as_ref().map_or(FIRST_EPOCH, K::assignment_epoch)
     }
 
-    pub(super) fn work(&self) -> Option<&K::Work> {
-        self.work.as_deref()
+    pub(super) fn partitions_or_topology(&self) -> Option<&K::PartitionsOrTopology> {
+        self.partitions_or_topology.as_deref()
     }
 
     pub(super) fn is_unchanged(&self) -> bool {
@@ -265,7 +269,7 @@ impl<'a, K: Kind> Draft<'a, K> {
     pub(super) fn add(&mut self, mut entry: Entry<K>) -> bool {
         let is_known = match &entry {
             Entry::Group(value) => self.group == *value,
-            Entry::Work(value) => self.work() == value.as_ref(),
+            Entry::PartitionsOrTopology(value) => self.partitions_or_topology() == value.as_ref(),
             Entry::TargetEpoch(value) => self.target_epoch == *value,
             Entry::Member(id, value) => self.members.get(id).map(Arc::as_ref) == value.as_ref(),
             Entry::Target(id, value) => self.targets.get(id) == value.as_ref(),
@@ -286,7 +290,9 @@ impl<'a, K: Kind> Draft<'a, K> {
     fn apply(&mut self, entry: &Entry<K>) {
         match entry {
             Entry::Group(value) => self.group.clone_from(value),
-            Entry::Work(value) => self.work = value.clone().map(Cow::Owned),
+            Entry::PartitionsOrTopology(value) => {
+                self.partitions_or_topology = value.clone().map(Cow::Owned)
+            }
             Entry::TargetEpoch(value) => self.target_epoch.clone_from(value),
             Entry::Member(id, value) => {
                 self.members.set(id, value.as_ref().map(K::normalized).map(Arc::new));

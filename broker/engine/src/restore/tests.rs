@@ -316,10 +316,11 @@ fn a_share_group_returns_with_its_partitions_and_without_members() {
     let id = GroupId::new("queue");
     let known =
         NamedPartitions { topic_id: LOGS.0, topic_name: "logs".into(), partitions: vec![0] };
-    let work = SharePartitionsValue { initialized_topics: vec![known], ..Default::default() };
+    let state_partitions =
+        SharePartitionsValue { initialized_topics: vec![known], ..Default::default() };
     let entries: [Entry<Share>; 3] = [
         Entry::Group(Some(ShareGroupValue { epoch: 8, metadata_hash: 0 })),
-        Entry::Work(Some(work)),
+        Entry::PartitionsOrTopology(Some(state_partitions)),
         Entry::Member(MemberId::new("old"), Some(Default::default())),
     ];
     let mut groups =

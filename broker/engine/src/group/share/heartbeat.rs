@@ -259,7 +259,7 @@ fn assign(
     {
         draft.add(Entry::Group(Some(ShareGroupValue { epoch: draft.epoch() + 1, metadata_hash })));
     }
-    draft.add(Entry::Work(Some(topics.value())));
+    draft.add(Entry::PartitionsOrTopology(Some(topics.value())));
     let assignment_epoch = draft.epoch();
     let is_due = draft
         .target_epoch

@@ -34,7 +34,7 @@ pub struct Share;
 
 impl Kind for Share {
     type Group = ShareGroupValue;
-    type Work = SharePartitionsValue;
+    type PartitionsOrTopology = SharePartitionsValue;
     type TargetEpoch = ShareTargetEpochValue;
     type Member = ShareMemberValue;
     type Target = ShareTargetValue;

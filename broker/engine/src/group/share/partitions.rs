@@ -67,7 +67,7 @@ struct TopicState {
 impl Topics {
     pub(super) fn of(group: &ShareGroup) -> Self {
         let mut topics = Self(BTreeMap::new());
-        let value = group.work.clone().unwrap_or_default();
+        let value = group.partitions_or_topology.clone().unwrap_or_default();
         for listed in value.initializing_topics {
             topics
                 .entry(TopicId(listed.topic_id), listed.topic_name)
@@ -175,14 +175,18 @@ impl ShareGroup {
     /// Returns the records that recreate it without members.
     pub(in crate::group) fn without_members(&self) -> impl Iterator<Item = Entry<Share>> {
         let group = self.group.clone().map(|value| Entry::Group(Some(value)));
-        group.into_iter().chain(self.work.clone().map(|value| Entry::Work(Some(value))))
+        group.into_iter().chain(
+            self.partitions_or_topology
+                .clone()
+                .map(|value| Entry::PartitionsOrTopology(Some(value))),
+        )
     }
 
     /// Returns the number of those partitions in each topic, without iterating over them.
     pub(in crate::group) fn partition_counts(&self) -> BTreeMap<TopicId, usize> {
         let mut counts = BTreeMap::<TopicId, usize>::new();
-        let work = self.work.iter();
-        for listed in work
+        let partitions = self.partitions_or_topology.iter();
+        for listed in partitions
             .flat_map(|listed| listed.initializing_topics.iter().chain(&listed.initialized_topics))
         {
             *counts.entry(TopicId(listed.topic_id)).or_default() += listed.partitions.len();
@@ -192,7 +196,9 @@ impl ShareGroup {
 
     /// Returns whether a share coordinator may have a state of this group.
     pub fn has_state(&self) -> bool {
-        self.work.as_ref().is_some_and(|work| *work != SharePartitionsValue::default())
+        self.partitions_or_topology
+            .as_ref()
+            .is_some_and(|partitions| *partitions != SharePartitionsValue::default())
     }
 }
 
@@ -252,7 +258,7 @@ impl Coordinator {
             }
         }
         topics.forget_purged(&image);
-        draft.add(Entry::Work(Some(topics.value())));
+        draft.add(Entry::PartitionsOrTopology(Some(topics.value())));
         let work = topics.work(draft.epoch());
         self.record_share(&id, draft, out).map(|()| work)
     }

@@ -56,7 +56,9 @@ pub(super) fn assign(
     settings: &StreamsSettings,
     is_overdue: bool,
 ) -> BTreeMap<MemberId, Roles> {
-    let is_current = |epoch| group.work.as_ref().is_some_and(|topology| topology.epoch == epoch);
+    let is_current = |epoch| {
+        group.partitions_or_topology.as_ref().is_some_and(|topology| topology.epoch == epoch)
+    };
     let mut member_states: Vec<_> =
         (group.members.iter().filter(|(_, member)| is_current(member.topology_epoch)))
             .map(|(id, member)| MemberState {
@@ -224,7 +226,8 @@ mod tests {
     /// Regression: each task visited each member, which takes many minutes at this size.
     #[test]
     fn a_huge_group_is_balanced_and_has_its_standbys_in_other_processes() {
-        let mut group = StreamsGroup { work: Some(Default::default()), ..Default::default() };
+        let mut group =
+            StreamsGroup { partitions_or_topology: Some(Default::default()), ..Default::default() };
         for number in 0..10_000 {
             let process_id = text(if number % 2 == 0 { "even" } else { "odd" });
             let member = StreamsMemberValue { process_id, ..Default::default() };

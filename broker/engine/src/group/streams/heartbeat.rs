@@ -109,7 +109,8 @@ impl Coordinator {
             offsets.set(member, new_offsets.clone());
         }
         let has_changed = store_member(&mut draft, &caller, &request)?;
-        let layout = lay_out(draft.work().unwrap_or(&Topology::default()), &caller.image)?;
+        let layout =
+            lay_out(draft.partitions_or_topology().unwrap_or(&Topology::default()), &caller.image)?;
         let is_delayed = group_status
             .began
             .is_some_and(|began| now.instant < began.after(settings.initial_delay));
@@ -396,13 +397,13 @@ fn store_member(
         // Unlike Kafka, a group without members accepts a changed application.
         let has_others =
             draft.members.len() > usize::from(draft.members.contains_key(&caller.member));
-        match draft.work().filter(|_| has_others) {
+        match draft.partitions_or_topology().filter(|_| has_others) {
             Some(known) if sent.epoch >= known.epoch && sent != known => {
                 let reason = "The topology differs from that of the running members. Stop all of them first.";
                 return Err(ApiError::new(ErrorCode::InvalidRequest, reason));
             }
             Some(_) => {}
-            None => has_changed = draft.add(Entry::Work(Some(sent.clone()))),
+            None => has_changed = draft.add(Entry::PartitionsOrTopology(Some(sent.clone()))),
         }
     }
     let known = draft.members.get(&caller.member).map(Arc::as_ref).cloned();
@@ -458,8 +459,10 @@ fn assign(
         || is_warm
         || draft.group.as_ref().is_none_or(|group| group.metadata_hash != metadata_hash)
     {
-        let validated_topology_epoch =
-            draft.work().filter(|_| layout.status.is_none()).map_or(-1, |topology| topology.epoch);
+        let validated_topology_epoch = draft
+            .partitions_or_topology()
+            .filter(|_| layout.status.is_none())
+            .map_or(-1, |topology| topology.epoch);
         let group = StreamsGroupValue {
             epoch: draft.epoch() + 1,
             metadata_hash,

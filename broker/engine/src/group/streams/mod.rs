@@ -31,7 +31,7 @@ pub struct Streams;
 
 impl Kind for Streams {
     type Group = StreamsGroupValue;
-    type Work = Topology;
+    type PartitionsOrTopology = Topology;
     type TargetEpoch = StreamsTargetEpochValue;
     type Member = StreamsMemberValue;
     type Target = Assignment;
@@ -116,7 +116,9 @@ impl StreamsGroup {
     /// Returns the topics that the topology reads, each with the first subtopology that does.
     pub(super) fn readers(&self) -> BTreeMap<&str, &StrBytes> {
         let mut readers = BTreeMap::new();
-        for subtopology in self.work.iter().flat_map(|topology| &topology.subtopologies) {
+        for subtopology in
+            self.partitions_or_topology.iter().flat_map(|topology| &topology.subtopologies)
+        {
             for name in topics::sources(subtopology) {
                 readers.entry(name.as_str()).or_insert(&subtopology.subtopology_id);
             }

@@ -31,8 +31,9 @@ pub(super) fn response(
     sent: Option<Assignment>,
 ) -> StreamsGroupHeartbeatResponse {
     let status = |status_code, reason: &str| Status { status_code, status_detail: text(reason) };
-    let is_stale =
-        group.work().is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
+    let is_stale = group
+        .partitions_or_topology()
+        .is_some_and(|topology| group.members[member].topology_epoch < topology.epoch);
     let statuses = [
         is_stale
             .then(|| status(STALE_TOPOLOGY, "The member has an earlier topology than its group.")),
@@ -100,7 +101,8 @@ fn endpoints(group: &StreamsGroup, layout: &Layout) -> Vec<EndpointToPartitions>
             topics::sources(subtopology).filter_map(|name| Some((*layout.counts.get(name)?, name)));
         Vec::from_iter(BTreeSet::from_iter(counted).into_iter().rev())
     };
-    let subtopologies = group.work.iter().flat_map(|topology| &topology.subtopologies);
+    let subtopologies =
+        group.partitions_or_topology.iter().flat_map(|topology| &topology.subtopologies);
     let subtopologies = BTreeMap::from_iter(
         subtopologies.map(|subtopology| (&subtopology.subtopology_id, widest_first(subtopology))),
     );

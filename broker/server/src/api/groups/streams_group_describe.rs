@@ -132,7 +132,7 @@ fn described(group: &StreamsGroup, soft_state: &StreamsSoftState, image: &Image)
         group_state: wire(group.state()),
         group_epoch: group.epoch(),
         assignment_epoch: group.assignment_epoch(),
-        topology: Some(topology(group.work.clone().unwrap_or_default(), image)),
+        topology: Some(topology(group.partitions_or_topology.clone().unwrap_or_default(), image)),
         members: members.collect(),
         assignor_name: Some(wire("sticky")),
         ..DescribedGroup::default()
