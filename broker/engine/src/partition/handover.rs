@@ -12,7 +12,7 @@
 //! A seal lasts for one partition epoch. The controller moves the leadership only in that epoch, so
 //! the leader appends nothing that its successor would lack. Any later epoch either makes this
 //! broker a follower, or ends the seal. Only [`Partition::unseal`] ends it earlier, and gives up
-//! that guarantee. A broker that is shutting down seals for the whole leader epoch instead
+//! that guarantee. A broker that is shutting down seals for as long as it leads instead
 //! ([`Partition::seal_permanently`]).
 
 use protocol::ids::NodeId;
@@ -31,7 +31,7 @@ impl<W: Waiter> Partition<W> {
         true
     }
 
-    /// Refuses records for the rest of this leader epoch, because the broker stops. Even if the
+    /// Refuses records for as long as this broker leads, because it stops. Even if the
     /// handover fails, another replica will lead next, and may lack later records.
     pub fn seal_permanently(&mut self) {
         if let Role::Leader(leader) = &mut self.role {

@@ -107,7 +107,8 @@ impl Leader {
     /// the followers is reset.
     pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
         assert!(leadership.epoch > self.epoch, "a renewed leadership has a higher epoch");
-        Self { first_epoch: self.first_epoch, ..Self::new(leadership, end, now) }
+        let Self { first_epoch, is_stopping, .. } = *self;
+        Self { first_epoch, is_stopping, ..Self::new(leadership, end, now) }
     }
 
     /// Updates the replicas. An older partition epoch is ignored.
@@ -309,6 +310,14 @@ mod tests {
         assert_eq!(leader.check_epoch(LeaderEpoch::NONE), Ok(()));
         assert_eq!(leader.check_epoch(LeaderEpoch(3)), Err(ErrorCode::FencedLeaderEpoch));
         assert_eq!(leader.check_epoch(LeaderEpoch(5)), Err(ErrorCode::UnknownLeaderEpoch));
+    }
+
+    /// Regression: a reassignment that removed a follower let a stopping broker accept records.
+    #[test]
+    fn a_stopping_leader_stays_sealed_in_its_next_epoch() {
+        let stopping = Leader { is_stopping: true, ..leader(4, 2, 2) };
+        let next = Leadership::alone(NodeId(1), LeaderEpoch(5));
+        assert!(stopping.renewed(next, Offset(0), Instant::default()).is_stopping);
     }
 
     #[test]
