@@ -69,8 +69,6 @@ struct Contents {
 pub(crate) struct Replayed {
     /// The offset below which all records were durable.
     pub(crate) durable: Offset,
-    /// True if the log has used a journal that is now damaged.
-    pub(crate) is_incomplete: bool,
 }
 
 impl Replay {
@@ -119,6 +117,9 @@ impl Replay {
     /// Restores the segments in a partition's directory, and revokes the log's id if it has
     /// entries, because recovery may rewrite them. The revocation becomes durable when recovery
     /// syncs the directory.
+    ///
+    /// If records may be missing, it first marks the log as suspect on the disk, because the
+    /// evidence would not survive a crash or a failure of the recovery.
     pub(super) fn apply(&self, files: &OpenFiles, partition_dir: &Path) -> io::Result<Replayed> {
         let disk = files.disk();
         let mut base_offsets = BTreeSet::new();
@@ -136,13 +137,14 @@ impl Replay {
         }
 
         // The lost blocks of a damaged journal may have had entries of any log that has an id.
-        let is_incomplete = self.damage.is_some() && !ids.is_empty();
-        let mut replayed = Replayed { is_incomplete, ..Replayed::default() };
-        if ids.is_empty() && self.may_have_unclaimed_entries(disk, partition_dir) {
-            tracing::error!(directory = %partition_dir.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
-            // Once the log has a new id, a later replay cannot tell that it had lost one.
+        if self.damage.is_some() && !ids.is_empty() {
             suspect::mark_end(disk, partition_dir)?;
         }
+        if ids.is_empty() && self.may_have_unclaimed_entries(disk, partition_dir) {
+            tracing::error!(directory = %partition_dir.display(), "the journal has records that no partition claims, and this one has lost its .journal-id file. If the machine has lost power, its newest records may be missing. It copies them from another replica, or else serves the records that it has");
+            suspect::mark_end(disk, partition_dir)?;
+        }
+        let mut replayed = Replayed::default();
         for id in &ids {
             let Some(entries) = self.logs.get(id) else { continue };
             // The file of such an id is left over from an earlier copy of the directory. Its
@@ -164,7 +166,6 @@ impl Replay {
             let is_beyond_segments =
                 |entry: &Entry| base_offsets.last() < Some(&entry.extent.segment);
             if !fits || entries.iter().any(is_beyond_segments) {
-                // Once the id is revoked, a later replay cannot tell that records are missing.
                 suspect::mark_end(disk, partition_dir)?;
             }
             // The restored bytes are synced, so the entries are not needed after another crash.

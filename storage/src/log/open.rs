@@ -245,7 +245,7 @@ impl Loader<'_> {
         let lost = self.lost(first, end);
         if let Some(lost) = lost {
             log.mark_suspect(lost.from)?;
-        } else if self.replayed.is_incomplete || listing.suspects.contains(&suspect::UNKNOWN_END) {
+        } else if listing.suspects.contains(&suspect::UNKNOWN_END) {
             // The journal may have had later records, so the log may end too early.
             log.mark_suspect(log.offsets.end)?;
         }
