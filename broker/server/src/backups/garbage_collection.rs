@@ -16,7 +16,8 @@
 //!    deletion.
 //! 3. Report the damage, which is whatever is needed and has no intact object.
 //! 4. While the backup coordinator takes no backup, list the backups again, and add the new ones to
-//!    the live set. A cluster that was restored meanwhile shows up here before it needs an object.
+//!    the live set. The store lists each PUT that has completed. A restore writes an empty backup
+//!    before it needs an object, so it shows up here as a foreign backup. A rehearsal writes none.
 //! 5. Commit a backup generation, which ends all other incremental series: their backup
 //!    coordinators see the gap in the numbers at their next generation, and begin new series. The
 //!    generation's image comes after step 2, so it knows every leader and incremental series that
@@ -35,12 +36,13 @@
 //! - An incremental series that has ended never continues.
 //! - A restore that begins after step 4 reads a backup in the live set, or a later one.
 //!
-//! So the last step may take any time, and no step depends on a clock.
+//! So the last step may take any time, and no step depends on a clock. A read in progress protects
+//! no object: it fails like the read of a missing one.
 //!
-//! One case is not covered: a former backup coordinator may still be writing a backup whose
-//! generation precedes those of this one. That backup may refer to objects that step 6 deletes.
-//! The store cannot fence its PUT, which may even take effect after it has timed out. A restore
-//! refuses such a backup as incomplete, and those of the new backup coordinator are newer.
+//! One case is not covered, because the store cannot fence a PUT: a backup of an earlier generation
+//! may arrive after step 4, if its backup coordinator was deposed or its request has timed out. It
+//! may refer to objects that step 6 deletes. A restore then refuses it as incomplete, and the next
+//! backup supersedes it.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};

@@ -13,6 +13,7 @@
 //!
 //! A backup is *consistent* if all uploaded partitions and all coordinators have reported, no
 //! transaction has committed during step 1, and no undeleted partition still lacks a commit marker.
+//! It then has each transaction completely or not at all, and no restored group skips a record.
 //! After three inconsistent attempts, the last one is written anyway, and its name says so.
 //!
 //! The consecutive backups of one backup coordinator form an *incremental series*, which lasts up
