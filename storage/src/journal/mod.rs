@@ -28,9 +28,10 @@
 //! 2. [`Log::open_journaled`](crate::log::Log::open_journaled) writes the entries of one log back
 //!    into its segments, syncs them, and revokes the log's id, so that they are never applied
 //!    again. The log's ordinary recovery follows. If entries may be missing, the log is marked as
-//!    [suspect](crate::log::Log::suspect_from), so that the broker compares it with the other
-//!    replicas before it leads. A partition that was moved to another log dir after the crash is
-//!    restored from the journal that [has its entries](Journal::has_entries_for).
+//!    [suspect](crate::log::Log::suspect_from). After a crash, the broker compares every log with
+//!    the other replicas before it leads, but only a suspect one waits for them without a time
+//!    limit. A partition that was moved to another log dir after the crash is restored from
+//!    the journal that [has its entries](Journal::has_entries_for).
 //! 3. [`Journal::discard`] removes the old journal once all logs are open. Until then, the journal
 //!    accepts no appends. After another crash, these steps are repeated, but the entries of a
 //!    revoked id are skipped.

@@ -35,7 +35,7 @@ impl<W: Waiter> Partition<W> {
     /// handover fails, another replica will lead next, and may lack later records.
     pub fn seal_permanently(&mut self) {
         if let Role::Leader(leader) = &mut self.role {
-            leader.is_stopping = true;
+            leader.is_sealed_permanently = true;
         }
     }
 
@@ -49,7 +49,7 @@ impl<W: Waiter> Partition<W> {
 
     /// Returns whether this broker leads, but refuses records because it is handing over.
     pub fn is_sealed(&self) -> bool {
-        self.leader().is_ok_and(|leader| leader.is_sealed || leader.is_stopping)
+        self.leader().is_ok_and(|leader| leader.is_sealed || leader.is_sealed_permanently)
     }
 
     /// Returns the in-sync followers that could take over without losing a record.

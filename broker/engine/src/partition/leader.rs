@@ -72,7 +72,7 @@ pub struct Leader {
     /// True if it refuses records until the partition epoch changes ([`super::handover`]).
     pub(super) is_sealed: bool,
     /// True if it refuses records for the rest of this leadership, because its broker stops.
-    pub(super) is_stopping: bool,
+    pub(super) is_sealed_permanently: bool,
 }
 
 impl Leader {
@@ -99,7 +99,7 @@ impl Leader {
             acknowledged: Offset::ZERO,
             replicas,
             is_sealed: false,
-            is_stopping: false,
+            is_sealed_permanently: false,
         }
     }
 
@@ -107,8 +107,8 @@ impl Leader {
     /// the followers is reset.
     pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
         assert!(leadership.epoch > self.epoch, "a renewed leadership has a higher epoch");
-        let Self { first_epoch, is_stopping, .. } = *self;
-        Self { first_epoch, is_stopping, ..Self::new(leadership, end, now) }
+        let Self { first_epoch, is_sealed_permanently, .. } = *self;
+        Self { first_epoch, is_sealed_permanently, ..Self::new(leadership, end, now) }
     }
 
     /// Updates the replicas. An older partition epoch is ignored.
@@ -315,9 +315,9 @@ mod tests {
     /// Regression: a reassignment that removed a follower let a stopping broker accept records.
     #[test]
     fn a_stopping_leader_stays_sealed_in_its_next_epoch() {
-        let stopping = Leader { is_stopping: true, ..leader(4, 2, 2) };
+        let stopping = Leader { is_sealed_permanently: true, ..leader(4, 2, 2) };
         let next = Leadership::alone(NodeId(1), LeaderEpoch(5));
-        assert!(stopping.renewed(next, Offset(0), Instant::default()).is_stopping);
+        assert!(stopping.renewed(next, Offset(0), Instant::default()).is_sealed_permanently);
     }
 
     #[test]

@@ -3,8 +3,8 @@
 //!
 //! There is no election, so two brokers may briefly both have the role. Each writes an incremental
 //! series of its own, and a garbage collection stops if the other broker has committed a backup
-//! generation since this broker's last one. It does not notice an unfinished backup of the other
-//! broker with an earlier generation.
+//! generation since this broker's last one. It does not notice any other unfinished backup of that
+//! broker.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

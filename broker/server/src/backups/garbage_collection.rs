@@ -1,11 +1,12 @@
 //! The garbage collection: checks that the store has all objects that are needed, and deletes the
 //! others. No other code deletes remote segments and incremental segments.
 //!
-//! Retention and the deletion of a topic only remove remote segments from the metadata. Their
-//! objects stay until the backups that refer to them have expired, and are then deleted here. That
-//! is `remote.backup.keep.ms`, plus up to one incremental series and one `remote.gc.interval.ms`,
-//! after the log start offset has passed an object's *last* record. A backup with a wrong checksum
-//! keeps no object.
+//! Retention and the purge of a topic only remove remote segments from the metadata. Their objects
+//! stay until the backups that refer to them have expired, and are then deleted here. That is
+//! `remote.backup.keep.ms`, plus up to one incremental series and one `remote.gc.interval.ms`,
+//! after the log start offset has passed an object's *last* record. It is longer if no consistent
+//! backup is taken meanwhile, because only those replace the older ones. A backup with a wrong
+//! checksum keeps no object.
 //!
 //! It is a mark-and-sweep collector, whose roots are the metadata and the backups. Leaders upload
 //! and the backup coordinator takes backups while it runs, so its steps must keep their order:
@@ -39,9 +40,9 @@
 //! So the last step may take any time, and no step depends on a clock. A read in progress protects
 //! no object: it fails like the read of a missing one.
 //!
-//! One case is not covered, because the store cannot fence a PUT: a backup of an earlier generation
-//! may arrive after step 4, if its backup coordinator was deposed or its request has timed out. It
-//! may refer to objects that step 6 deletes. A restore then refuses it as incomplete, and the next
+//! One case is not covered, because the store cannot fence a PUT: a backup whose snapshot precedes
+//! step 5 may arrive after step 4, if another broker takes it or its request has timed out. It may
+//! refer to objects that step 6 deletes. A restore then refuses it as incomplete, and the next
 //! backup supersedes it.
 
 use std::collections::BTreeSet;

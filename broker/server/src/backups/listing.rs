@@ -138,8 +138,8 @@ impl Listing {
     ///
     /// The newest one and the newest undamaged consistent one always stay. The [`RECENT`] ones stay
     /// until they are older than `keep`. The last consistent one of each incremental series stays
-    /// for `keep` after that series has ended. It also stays until `series_min` later series have
-    /// ended, so that a clock that jumps ahead cannot expire it early.
+    /// for `keep` after that series has ended. It also stays until `series_min` later series with a
+    /// consistent backup have ended, so that a clock that jumps ahead cannot expire it early.
     pub(super) fn expired(
         &self,
         remote: &Remote,
