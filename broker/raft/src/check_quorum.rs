@@ -164,7 +164,13 @@ impl Contact {
             // A new leader expects a call soon, and the one to its predecessor may hang.
             tokio::select! {
                 biased;
-                _ = quorums.wait_for(|now| now.leader != quorum.leader) => self.reset(),
+                changed = quorums.wait_for(|now| now.leader != quorum.leader) => {
+                    // The controller's loop has panicked, and so could not abort this task.
+                    if changed.is_err() {
+                        return;
+                    }
+                    self.reset();
+                }
                 () = call_and_pause => {}
             }
         }
