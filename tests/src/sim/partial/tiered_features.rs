@@ -240,6 +240,12 @@ impl<'a> Scenario<'a> {
         self.set("local.retention.ms", "1").await?;
         sleep(PROMPTLY).await;
         ensure!(!self.has_offloaded(), "local records are removed although the bucket looks empty");
+        // An upload would fill the file system below the mount point.
+        let uploaded = self.harness.world.bucket.uploads_from(0).len();
+        self.write(RECORDS, RECORD_BYTES).await?;
+        sleep(TIMEOUT).await;
+        let has_uploaded = !self.harness.world.bucket.uploads_from(uploaded).is_empty();
+        ensure!(!has_uploaded, "a broker uploads although the bucket looks empty");
         self.harness.world.bucket.heal();
         self.offload_all().await
     }

@@ -294,13 +294,21 @@ impl Run {
         Box::pin(self.target.restart()).await;
     }
 
-    /// Backs the source up, or restores it, which loses everything since the backup.
+    /// Backs the source up, or restores it, which loses everything since the backup. Half of the
+    /// time, one follows the other, and the operator goes on before the link has noticed the loss.
     async fn lose_tail(&mut self) {
         if self.coordinator() != Side::Source {
             return;
         }
-        if !Box::pin(self.source.back_up_or_restore()).await {
-            return self.model.backed_up = self.model.sent;
+        let is_hasty: bool = self.rng.random();
+        while !Box::pin(self.source.back_up_or_restore()).await {
+            self.model.backed_up = self.model.sent;
+            if !is_hasty {
+                return;
+            }
+            Box::pin(self.write(Side::Source, TOPICS[0], true)).await;
+            // The link copies the record meanwhile.
+            sleep(Duration::from_secs(12)).await;
         }
         self.count("lost tail");
         let backed_up = self.model.backed_up;
@@ -311,5 +319,10 @@ impl Run {
         self.model.instances.clear();
         self.model.revoked_at = Some(Instant::now());
         self.target.long_lived_producer = None;
+        if is_hasty {
+            // This record gets the offset of a lost one.
+            Box::pin(self.write(Side::Source, TOPICS[0], true)).await;
+            Box::pin(self.next_command()).await;
+        }
     }
 }

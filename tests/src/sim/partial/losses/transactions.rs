@@ -20,6 +20,9 @@ use crate::sim::topics::topic;
 
 const REFERENCE_TOPIC: &str = "witness";
 
+/// The beginning of the values of the [`IdempotentWriter`].
+const IDEMPOTENT_PREFIX: &str = "idempotent-";
+
 /// A transactional application.
 struct Application {
     id: String,
@@ -75,6 +78,32 @@ impl Application {
     }
 }
 
+/// A producer without transactions. No marker ends its batches, so they can still be taken for the
+/// originals of those that it sends to the topic's new name, whose sequence numbers begin at 0.
+struct IdempotentWriter {
+    producer: Producer,
+    /// The number of its records so far.
+    count: u32,
+    /// The values that were acknowledged.
+    written: BTreeSet<String>,
+}
+
+impl IdempotentWriter {
+    fn new(harness: &Harness) -> Result<Self> {
+        let options = ProducerOptions { create_topics: false, ..ProducerOptions::default() };
+        Ok(Self { producer: harness.producer(options)?, count: 0, written: BTreeSet::new() })
+    }
+
+    async fn write(&mut self, name: &str) {
+        self.count += 1;
+        let value = format!("{IDEMPOTENT_PREFIX}{}", self.count);
+        let record = Record::new(topic(name), value.clone());
+        if let Ok(Ok(_)) = timeout(TIMEOUT, self.producer.write(record)).await {
+            self.written.insert(value);
+        }
+    }
+}
+
 pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     let brokers = harness.world.shape.brokers();
     if harness.rng.random() {
@@ -91,11 +120,14 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     for number in 0..3 {
         applications.push(Application::start(harness, format!("app{number}")).await?);
     }
+    let mut idempotent = IdempotentWriter::new(harness)?;
     for iteration in 0..harness.rng.random_range(1..=2) {
+        idempotent.write(&name).await;
         for application in applications.iter_mut().filter(|application| !application.is_open) {
             application.write(&name).await;
         }
         name = Box::pin(pass_through_trash(harness, &mut applications, name, iteration)).await?;
+        idempotent.write(&name).await;
         for application in &mut applications {
             if harness.rng.random_ratio(3, 4) {
                 application.end(harness.rng.random()).await;
@@ -109,7 +141,10 @@ pub(super) async fn run(harness: &mut Harness) -> Result<()> {
     }
     let written =
         BTreeSet::from_iter(applications.into_iter().flat_map(|application| application.written));
-    let found = read(harness, &name).await?;
+    let mut found = read(harness, &name).await?;
+    let lost = &idempotent.written - &found;
+    ensure!(lost.is_empty(), "{name} has acknowledged {lost:?}, but lacks them");
+    found.retain(|value| !value.starts_with(IDEMPOTENT_PREFIX));
     let in_reference = read(harness, REFERENCE_TOPIC).await?;
     let committed = &in_reference & &written;
     ensure!(found == committed, "{name} shows {found:?}, but {committed:?} have committed");
