@@ -323,6 +323,11 @@ impl Run {
             // This record gets the offset of a lost one.
             Box::pin(self.write(Side::Source, TOPICS[0], true)).await;
             Box::pin(self.next_command()).await;
+            // A link compares only the leader epochs and the last batches, so one more record would
+            // hide the loss (docs/decisions/links.md, "Limits").
+            if self.coordinator() == Side::Source {
+                Box::pin(self.delete_topic(Side::Source, TOPICS[0])).await;
+            }
         }
     }
 }
