@@ -35,8 +35,8 @@ pub enum Owner {
 pub struct KeyInfo {
     /// The kind of resource that the key belongs to.
     pub owner: Owner,
-    /// The chapter of `docs/reference/configuration.md` that describes the key.
-    pub chapter: &'static str,
+    /// The section of `docs/reference/configuration.md` that describes the key.
+    pub section: &'static str,
     /// The definition of the key.
     pub definition: &'static KeyDefinition,
     /// For a topic or group key, the broker key that provides its default. For a broker key, the
@@ -50,26 +50,26 @@ pub fn keys() -> impl Iterator<Item = KeyInfo> {
     let broker = SECTIONS.iter().flat_map(|section| {
         section.definitions.iter().map(|definition| KeyInfo {
             owner: Owner::Broker,
-            chapter: section.title,
+            section: section.title,
             definition,
             counterpart: topic_key(definition.key),
         })
     });
     let topic = TOPIC_DEFINITIONS.iter().map(|topic| KeyInfo {
         owner: Owner::Topic,
-        chapter: "Topic keys",
+        section: "Topic keys",
         definition: &topic.definition,
         counterpart: topic.broker_key,
     });
     let group = GROUP_DEFINITIONS.iter().map(|group| KeyInfo {
         owner: Owner::Group,
-        chapter: "Group keys",
+        section: "Group keys",
         definition: &group.definition,
         counterpart: group.broker_key,
     });
     let metrics = CLIENT_METRICS_DEFINITIONS.iter().map(|definition| KeyInfo {
         owner: Owner::ClientMetrics,
-        chapter: "Client metrics",
+        section: "Client metrics",
         definition,
         counterpart: None,
     });

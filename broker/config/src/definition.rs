@@ -70,13 +70,13 @@ pub(crate) const PER_BROKER: Update = Update::PerBroker;
 /// The key may be altered for a single broker or for all brokers.
 pub(crate) const CLUSTER_WIDE: Update = Update::ClusterWide;
 
-/// A chapter of the configuration: one struct, and one chapter of
+/// A section of the configuration: one struct, and one section of
 /// `docs/reference/configuration.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
     /// The title.
     pub title: &'static str,
-    /// The introduction to the chapter.
+    /// The introduction to the section.
     pub about: &'static str,
     /// The keys, in reading order.
     pub definitions: &'static [KeyDefinition],
@@ -185,7 +185,7 @@ macro_rules! section {
         pub struct $name { $( $(#[doc = $doc])+ pub $field: <$type as $crate::value::Value>::Read, )+ }
 
         impl $name {
-            /// The definition of this chapter.
+            /// The definition of this section.
             pub const SECTION: $crate::definition::Section = $crate::definition::Section {
                 title: $title,
                 about: concat!($($about),+),
@@ -196,7 +196,7 @@ macro_rules! section {
                 },
             };
 
-            /// Reads all typed fields of this chapter.
+            /// Reads all typed fields of this section.
             pub(crate) fn read(reader: &mut $crate::reader::Reader<'_>) -> Self {
                 Self { $($field: reader.read::<$type>($key),)+ }
             }
@@ -205,7 +205,7 @@ macro_rules! section {
 }
 
 /// Defines a table of broker keys that are not supported.
-macro_rules! chapter {
+macro_rules! untyped_section {
     (
         $(#[doc = $about:expr])+
         $title:literal;
@@ -225,4 +225,4 @@ macro_rules! chapter {
     };
 }
 
-pub(crate) use {chapter, default_text, definitions, section};
+pub(crate) use {default_text, definitions, section, untyped_section};

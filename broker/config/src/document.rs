@@ -95,7 +95,7 @@ pub fn document() -> String {
         rest(&mut text, &others.iter().map(|inherited| inherited.definition).collect::<Vec<_>>());
     }
     for section in SECTIONS {
-        chapter(&mut text, section);
+        append_section(&mut text, section);
     }
     text.push_str(REMOVED_KEYS);
     for removed in REMOVED {
@@ -109,7 +109,7 @@ pub fn document() -> String {
     text
 }
 
-fn chapter(text: &mut String, section: &Section) {
+fn append_section(text: &mut String, section: &Section) {
     let _ = write!(text, "\n## {}\n\n{}\n", section.title, section.about.trim());
     let (supported, others): (Vec<KeyDefinition>, Vec<KeyDefinition>) =
         section.definitions.iter().partition(|definition| definition.class == Class::Supported);
@@ -142,7 +142,7 @@ fn inherited_paragraph(text: &mut String, owner: &str, inherited: &InheritedDefi
     );
 }
 
-/// Appends the keys of a chapter that have no effect or are refused, as tables.
+/// Appends the keys of a section that have no effect or are refused, as tables.
 fn rest(text: &mut String, definitions: &[KeyDefinition]) {
     let no_effect = definitions.iter().filter_map(|definition| match definition.class {
         Class::NoEffect(reason) => Some((definition, reason)),

@@ -1,6 +1,6 @@
-//! The definitions of all broker keys, by chapter.
+//! The definitions of all broker keys, by section.
 //!
-//! Each chapter is a flat table, with its keys in reading order. Any key that is not in one of the
+//! Each section is a flat table, with its keys in reading order. Any key that is not in one of the
 //! tables is unknown: a file that sets it is refused, with suggestions of similar names.
 
 mod audit;
@@ -57,7 +57,7 @@ pub use zookeeper::Zookeeper;
 
 use super::definition::{KeyDefinition, Section};
 
-/// All chapters of broker keys, in the order of `docs/reference/configuration.md`.
+/// All sections of broker keys, in the order of `docs/reference/configuration.md`.
 pub const SECTIONS: &[Section] = &[
     Node::SECTION,
     Network::SECTION,

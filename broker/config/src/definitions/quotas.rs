@@ -2,9 +2,9 @@
 
 use super::reasons::{NO_JAVA_CLASSES, NO_QUOTAS};
 use crate::check::{Check, at_least};
-use crate::definition::{READ_ONLY, chapter};
+use crate::definition::{READ_ONLY, untyped_section};
 
-chapter! {
+untyped_section! {
     /// Client quotas are set with `sapwood quota` or `kafka-configs.sh`.
     /// [Security](../operating/security.md#quotas) has examples.
     "Quotas";

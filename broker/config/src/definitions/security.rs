@@ -2,9 +2,9 @@
 
 use super::reasons::{NO_JAVA_CLASSES, NO_SASL};
 use crate::check::{Check, between};
-use crate::definition::{PER_BROKER, READ_ONLY, chapter};
+use crate::definition::{PER_BROKER, READ_ONLY, untyped_section};
 
-chapter! {
+untyped_section! {
     /// Sapwood does not use these keys.
     "Other security keys";
 

@@ -288,9 +288,9 @@ impl SettingsPage<'_> {
 
 /// Returns the heading above a key that has its default value; `None` if the key is set.
 fn section((entry, info): &Line<'_>) -> Option<&'static str> {
-    let chapter = info.filter(|info| info.owner == Owner::Broker).map(|info| info.chapter);
+    let section = info.filter(|info| info.owner == Owner::Broker).map(|info| info.section);
     let is_default = matches!(entry.source, ConfigSource::Default | ConfigSource::Unknown);
-    is_default.then(|| chapter.unwrap_or("Defaults"))
+    is_default.then(|| section.unwrap_or("Defaults"))
 }
 
 fn value(entry: &ConfigEntry, info: Option<&KeyInfo>) -> Markup {

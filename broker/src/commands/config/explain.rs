@@ -53,7 +53,7 @@ fn page(key: &catalogue::KeyInfo) -> Page {
         .fact("default", default)
         .fact("changed", key.changed())
         .fact("class", class(definition.class))
-        .wide_fact("section", key.chapter)
+        .wide_fact("section", key.section)
         .wide_fact("secret", Cell::from(serde_json::Value::Bool(definition.is_sensitive())));
     let page = optional_fact(page, "unit", key.unit());
     let page = optional_fact(page, "range", range(key));
