@@ -41,6 +41,13 @@ fn clusters_work_correctly_under_faults() {
     assert!(fault_counts.is_none_or(|all| !all.is_empty()));
 }
 
+/// Regression: a move between log dirs outlasted its replica on a slow disk, and then put the old
+/// replica back into the fetcher.
+#[test]
+fn a_replica_that_is_removed_and_added_during_a_move_catches_up() {
+    check_seeds("removed_and_added_during_a_move", &(653..654), Scale::Cluster);
+}
+
 #[test]
 #[ignore = "soak tier"]
 fn the_first_seeds_inject_every_kind_of_fault() {

@@ -94,7 +94,12 @@ impl Following {
     /// ceased to be suspect.
     pub(crate) fn refresh(&self, hosted: &Arc<HostedPartition>) {
         let mut placement = self.placement.lock();
-        if let Some(leader) = placement.placed.get(&hosted.key()).map(|source| source.leader) {
+        let Some(source) = placement.placed.get(&hosted.key()) else { return };
+        // A replica that was removed and added again has the same key. A late call for the old one
+        // must not displace the new one, which would then never be fetched.
+        let followed = source.partition(hosted.key());
+        if followed.is_some_and(|followed| Arc::ptr_eq(&followed, hosted)) {
+            let leader = source.leader;
             self.place(&mut placement, leader, hosted);
         }
     }
