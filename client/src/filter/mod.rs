@@ -9,13 +9,13 @@ mod conditions;
 mod json;
 mod number;
 mod text;
+mod time_range;
 
 use std::ops::Range;
 
-use protocol::ids::TimestampMs;
-
 pub use conditions::{Conditions, texts};
 pub use text::Text;
+pub use time_range::TimeRange;
 
 use crate::consumer::Record;
 
@@ -32,19 +32,6 @@ pub struct Filter {
     pub times: TimeRange,
 }
 
-/// A range of timestamps.
-///
-/// Timestamps need not increase with offsets. A reader may begin at the first record from `from`
-/// on, which ListOffsets finds. But it must read to the end of the log, because a record in the
-/// range can follow any number of later ones.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TimeRange {
-    /// The first timestamp in the range.
-    pub from: Option<TimestampMs>,
-    /// The first timestamp after the range.
-    pub to: Option<TimestampMs>,
-}
-
 impl Filter {
     /// Returns whether a record passes all tests.
     pub fn matches(&self, record: &Record) -> bool {
@@ -58,13 +45,6 @@ impl Filter {
     /// order, and may overlap.
     pub fn marks_in_field(&self, name: &str, text: &str) -> Vec<Range<usize>> {
         [self.value.marks(text), self.conditions.marks(name, text)].concat()
-    }
-}
-
-impl TimeRange {
-    /// Returns whether a timestamp is in the range.
-    pub fn contains(&self, time: TimestampMs) -> bool {
-        self.from.is_none_or(|from| from <= time) && self.to.is_none_or(|to| time < to)
     }
 }
 
