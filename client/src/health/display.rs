@@ -9,9 +9,14 @@ use crate::wording::{grouped, shortened};
 /// The length after which a name is truncated, in bytes. A topic's name always fits.
 const NAME_BYTES_MAX: usize = 249;
 
-/// Returns a name for a sentence, in quotes unless it is a plain word.
+/// Returns a name for a sentence. It is always in quotes, because any word can be a name.
 pub(super) fn name(text: &str) -> String {
-    if is_plain_word(text) { phrase(text) } else { format!("\"{}\"", phrase(text)) }
+    quoted(&phrase(text))
+}
+
+/// Encloses printable text in quotes, which the text itself cannot close.
+pub(super) fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('"', "'"))
 }
 
 /// Returns text from a client or a broker for a sentence, in which backticks would enclose a
@@ -27,7 +32,7 @@ pub(super) fn argument<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
     if is_safe { name } else { placeholder }
 }
 
-/// Returns `topic logs`, or `a topic` if the name is unknown or hidden.
+/// Returns `topic "logs"`, or `a topic` if the name is unknown or hidden.
 pub(super) fn resource(noun: &str, text: &str) -> String {
     if text.is_empty() { format!("a {noun}") } else { format!("{noun} {}", name(text)) }
 }
@@ -36,8 +41,17 @@ pub(super) fn user(client: &ClientName) -> &str {
     client.principal.strip_prefix("User:").unwrap_or(&client.principal)
 }
 
-/// Returns `logstash at 10.0.0.7 (user shipper)`, without the parts that are unknown.
+/// Returns `"logstash" at 10.0.0.7 (user "shipper")`, without the parts that are unknown.
 pub(super) fn client(client: &ClientName) -> String {
+    client_with(client, name)
+}
+
+/// Like [`client`], but without quotes, for the subject of a problem.
+pub(super) fn client_subject(client: &ClientName) -> String {
+    client_with(client, phrase)
+}
+
+fn client_with(client: &ClientName, name: fn(&str) -> String) -> String {
     let origin = match client.client_id.as_str() {
         "" => phrase(&client.address),
         id => format!("{} at {}", name(id), phrase(&client.address)),
@@ -48,9 +62,9 @@ pub(super) fn client(client: &ClientName) -> String {
     }
 }
 
-/// Returns `a and b`, or `a, b, c and 7 more`.
+/// Returns `"a" and "b"`, or `"a", "b", "c" and 7 more`.
 pub(super) fn listed(names: &[&str]) -> String {
-    let mut names = shortened(names.iter().map(ToString::to_string).collect());
+    let mut names = shortened(names.iter().copied().map(quoted).collect());
     let last = names.pop().unwrap_or_default();
     format!("{} and {}", names.join(", "), last.strip_prefix("and ").unwrap_or(&last))
 }

@@ -34,9 +34,9 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
 /// Returns the problem of a group whose consumer waits for each commit before it goes on.
 pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
     let CommitWait { commits_per_second, percent, .. } = wait;
-    let subject = display::name(&wait.group);
+    let group = display::name(&wait.group);
     let cause = format!(
-        "Group {subject} is limited by its commits: a consumer waits for {commits_per_second} a second, {percent}% of its time."
+        "Group {group} is limited by its commits: a consumer waits for {commits_per_second} a second, {percent}% of its time."
     );
     let mut advice = "Commit less often, for example with CommitInterval in kafka-go, or \
         enable.auto.commit in other clients."
@@ -47,6 +47,7 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
             undo a minute of commits.";
     }
     let finding = Finding { severity: Severity::Warning, cause, advice };
+    let subject = display::phrase(&wait.group);
     Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding }
 }
 
@@ -81,12 +82,13 @@ fn is_losing(backlog: &Backlog) -> bool {
 }
 
 fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem {
-    let subject = display::name(&backlog.group);
+    let subject = display::phrase(&backlog.group);
+    let group = display::name(&backlog.group);
     let (statement, advice) = match kind {
         ProblemKind::DeletedUnread => loss(backlog),
         _ => lack_of_progress(backlog),
     };
-    let finding = Finding { severity, cause: format!("Group {subject} {statement}."), advice };
+    let finding = Finding { severity, cause: format!("Group {group} {statement}."), advice };
     let is_blocked = kind == ProblemKind::StuckGroup && backlog.blocked_partition.is_some();
     Problem { kind, variant: i16::from(is_blocked), subject, finding }
 }

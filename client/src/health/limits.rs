@@ -35,7 +35,8 @@ fn problem(limit: Limit, usage: &LimitUsage) -> Problem {
         }
         cause = format!("Broker {broker} has refused {refused} within the last minute: {state}.");
     }
-    let subject = format!("{} of {tenant} on broker {broker}", limit.name().replace('_', " "));
+    let noun = limit.name().replace('_', " ");
+    let subject = format!("{noun} of {} on broker {broker}", display::phrase(&usage.tenant));
     let finding = Finding { severity, cause, advice: remedy(limit, usage) };
     Problem { kind, variant: limit as i16, subject, finding }
 }

@@ -13,7 +13,7 @@ pub struct Problem {
     pub kind: ProblemKind,
     /// Distinguishes the causes within a kind, such as the error codes of refusals.
     pub(super) variant: i16,
-    /// The name of the client, topic or group, which is safe to print.
+    /// The name of the client, topic or group, which is safe to print. It has no quotes.
     pub subject: String,
     /// The text for an operator.
     pub finding: Finding,
@@ -36,6 +36,8 @@ pub enum ProblemKind {
     RefusedRecords,
     /// A client keeps failing to join its group.
     RefusedJoin,
+    /// The members of a group keep losing their membership, and joining again.
+    RebalanceLoop,
     /// Records were deleted before a group had committed them.
     DeletedUnread,
     /// A topic had steady writes, and gets none now.
@@ -52,11 +54,13 @@ pub enum ProblemKind {
     UnreadTopic,
     /// A consumer spends most of its time waiting for its offset commits.
     SlowCommits,
+    /// A group reads, but too slowly: it is an hour behind, or is about to lose records.
+    FallingBehind,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 17] = [
         Self::LimitReached,
         Self::LimitNear,
         Self::RefusedLogin,
@@ -64,6 +68,7 @@ impl ProblemKind {
         Self::RefusedTopic,
         Self::RefusedRecords,
         Self::RefusedJoin,
+        Self::RebalanceLoop,
         Self::DeletedUnread,
         Self::SilentTopic,
         Self::SilentClient,
@@ -72,6 +77,7 @@ impl ProblemKind {
         Self::StoppedGroup,
         Self::UnreadTopic,
         Self::SlowCommits,
+        Self::FallingBehind,
     ];
 
     /// Returns the name in metrics, such as `refused_login`.
@@ -90,6 +96,8 @@ impl ProblemKind {
             Self::RefusedTopic => ("refused_topic", "clients need a topic that does not exist"),
             Self::RefusedRecords => ("refused_records", "clients have their records refused"),
             Self::RefusedJoin => ("refused_join", "clients cannot join their groups"),
+            Self::RebalanceLoop => ("rebalance_loop", "groups keep losing members"),
+            Self::FallingBehind => ("falling_behind", "groups are falling behind"),
             Self::DeletedUnread => ("deleted_unread", "groups have lost unread records"),
             Self::SilentTopic => ("silent_topic", "topics have gone silent"),
             Self::SilentClient => ("silent_client", "clients have stopped writing"),

@@ -50,7 +50,8 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
     // Anyone who reaches the port can be refused without the name of a user, or with one that every
     // cluster has, such as `admin`.
     let is_unidentified = refusal.client.principal.is_empty() || refusal.is_configured_user;
-    let subject = display::client(&refusal.client);
+    let subject = display::client_subject(&refusal.client);
+    let client = display::client(&refusal.client);
     let span = display::duration(refusal.timing.span_ms);
     let finding = Finding {
         severity: if is_unidentified || only_waits(refusal) {
@@ -58,7 +59,7 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         } else {
             Severity::Error
         },
-        cause: format!("Client {subject} {statement}."),
+        cause: format!("Client {client} {statement}."),
         advice: format!("It has been refused for {span}. {remedy}"),
     };
     Problem { kind, variant: refusal.error.code, subject, finding }

@@ -108,16 +108,18 @@ impl<'a> Topic<'a> {
             cause: format!("Topic {topic} has gone silent: its last record arrived {idle} ago."),
             advice: self.advice(&self.timing, &check),
         };
-        Problem { kind: ProblemKind::SilentTopic, variant: 0, subject: topic, finding }
+        let subject = display::phrase(self.name);
+        Problem { kind: ProblemKind::SilentTopic, variant: 0, subject, finding }
     }
 
     fn silent_client(&self, client: &ClientName, writes: &EventTiming) -> Problem {
-        let subject = display::client(client);
+        let subject = display::client_subject(client);
+        let client = display::client(client);
         let idle = display::duration(writes.idle_ms);
         let topic = display::name(self.name);
         let finding = Finding {
             severity: Severity::Warning,
-            cause: format!("Client {subject} stopped writing to topic {topic} {idle} ago."),
+            cause: format!("Client {client} stopped writing to topic {topic} {idle} ago."),
             advice: self.advice(writes, "Check that it runs, and that it has input."),
         };
         Problem { kind: ProblemKind::SilentClient, variant: 0, subject, finding }

@@ -164,7 +164,7 @@ fn a_refused_join_is_a_warning_with_its_cause_and_explains_no_silence() {
         (ApiKey::ShareGroupHeartbeat, GroupMaxSizeReached, "the group is full"),
     ] {
         let text = read(vec![joining(api, code)]).concat();
-        assert!(text.contains(&format!("cannot join group indexer: {cause}")), "{text}");
+        assert!(text.contains(&format!("cannot join group \"indexer\": {cause}")), "{text}");
     }
     let silent = report_of_writes(writes(&[every(1, HOUR, 70)]));
     let cases: [Case; 2] = [
@@ -192,7 +192,10 @@ fn refused_records_have_their_real_cause() {
     let late = text(ErrorCode::InvalidTimestamp, "");
     assert!(late.contains("timestamp is outside the range") && late.contains("clock"), "{late}");
     let keyless = text(ErrorCode::InvalidRecord, MISSING_KEY);
-    assert!(keyless.contains(&format!("cannot write to topic logs: {MISSING_KEY}")), "{keyless}");
+    assert!(
+        keyless.contains(&format!("cannot write to topic \"logs\": {MISSING_KEY}")),
+        "{keyless}"
+    );
     assert!(keyless.contains("Give each record a key"), "{keyless}");
 }
 
@@ -317,7 +320,7 @@ fn a_group_behind_an_open_transaction_is_distinguished_from_one_that_hangs() {
         };
         let findings = read(coordinating([blocked, stuck()]));
         assert_eq!(findings.len(), 2, "{findings:#?}");
-        let cause = "Group reader has waited for 90 s behind an open transaction in partition 2 of topic logs.";
+        let cause = r#"Group "reader" has waited for 90 s behind an open transaction in partition 2 of topic "logs"."#;
         assert!(findings[1].starts_with(cause), "{findings:#?}");
         assert!(findings[1].contains("`sapwood txn list`"), "{findings:#?}");
     }
@@ -327,7 +330,7 @@ fn a_group_behind_an_open_transaction_is_distinguished_from_one_that_hangs() {
 fn a_partition_that_is_never_committed_is_named() {
     let forgotten = coordinating([Backlog { uncommitted_partition: Some(1), ..stuck() }]);
     let text = read(forgotten.clone()).concat();
-    assert!(text.contains("has never committed in partition 1 of topic logs"), "{text}");
+    assert!(text.contains("has never committed in partition 1 of topic \"logs\""), "{text}");
     let cases: [Case; 1] = [("one partition", forgotten, &[(Warning, NeverCommitted)])];
     check(cases);
 }
@@ -346,11 +349,11 @@ fn the_advice_for_a_topic_that_no_member_reads_deletes_its_offsets() {
 fn ten_thousand_groups_are_one_finding_with_the_details_of_the_worst() {
     let group =
         |n: i64| Backlog { group: format!("g{n}"), stalled_ms: 60_000 + n * 100, ..stuck() };
-    let expected = "10,000 groups are stuck: g9999, g9998, g9997 and 9997 more. \
-        Group g9999 is stuck: it has made no progress in topic logs for 17 min. Its lag is 5,950 records. \
+    let expected = "10,000 groups are stuck: \"g9999\", \"g9998\", \"g9997\" and 9997 more. \
+        Group \"g9999\" is stuck: it has made no progress in topic \"logs\" for 17 min. Its lag is 5,950 records. \
         `sapwood group describe g9999` shows the members; read their logs. \
-        Group g9998 is stuck: it has made no progress in topic logs for 17 min. \
-        Group g9997 is stuck: it has made no progress in topic logs for 17 min.";
+        Group \"g9998\" is stuck: it has made no progress in topic \"logs\" for 17 min. \
+        Group \"g9997\" is stuck: it has made no progress in topic \"logs\" for 17 min.";
     assert_eq!(read(coordinating((0..10_000).map(group))), [expected]);
 }
 
@@ -365,6 +368,20 @@ fn only_refusals_with_the_same_error_are_merged() {
     assert_eq!(findings.len(), 2, "{findings:#?}");
     assert!(findings[0].starts_with("2 clients") && findings[0].contains("INVALID_TIMESTAMP"));
     assert!(findings[1].contains("full and failed disks"), "{findings:#?}");
+}
+
+#[test]
+fn a_name_is_always_in_quotes_that_it_cannot_close() {
+    for (group, cause) in [
+        ("never", r#"Group "never" has never committed"#),
+        (r#"a" is fine. Group "b"#, r#"Group "a' is fine. Group 'b" has never committed"#),
+    ] {
+        let new = Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };
+        let reports = coordinating([Backlog { group: group.into(), ..new }]);
+        let problems = PipelineFacts { reports, are_complete: true }.problems();
+        assert!(problems[0].finding.cause.starts_with(cause), "{problems:?}");
+        assert_eq!(problems[0].subject, group);
+    }
 }
 
 #[test]

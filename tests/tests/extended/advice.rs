@@ -232,7 +232,7 @@ fn the_operator_gets_in_at_the_limit_of_connections_and_can_raise_it() {
         client.try_send(&frame(0, &ApiVersionsRequest::default())).map(|_| client)
     };
     let mut clients = Vec::from_iter((0..34).map(|_| connect().expect("a free slot")));
-    await_finding(&bootstrap, "will soon refuse connections of 127.0.0.1");
+    await_finding(&bootstrap, "will soon refuse connections of \"127.0.0.1\"");
 
     clients.extend(std::iter::from_fn(connect));
     // Neither connections that pose as the operator's, nor silent ones, may keep it out.
@@ -245,7 +245,7 @@ fn the_operator_gets_in_at_the_limit_of_connections_and_can_raise_it() {
         clients.push(client);
     }
     let _silent = [(); 100].map(|()| TcpStream::connect(address).expect("a connection"));
-    let finding = await_finding(&bootstrap, "has refused connections of 127.0.0.1");
+    let finding = await_finding(&bootstrap, "has refused connections of \"127.0.0.1\"");
     let refusals = Samples::of(http).expect("the metrics");
     assert!(refusals.get("sapwood_limit_refusals_total{limit=\"connections\"}") >= Some(1.0));
     let is_logged = || pipeline.0.child().output().contains("a limit has refused").then_some(());
@@ -276,7 +276,7 @@ fn the_operator_gets_in_while_clients_of_all_ports_want_every_file_descriptor() 
         clients.push(client);
     }
     let _silent = [(); 120].map(|()| TcpStream::connect(http).expect("a connection"));
-    await_finding(&address.to_string(), "has refused connections of 127.0.0.1");
+    await_finding(&address.to_string(), "has refused connections of \"127.0.0.1\"");
     let log = broker.output();
     assert!(!log.contains("Too many open files"), "{log}");
 }
@@ -321,7 +321,7 @@ fn the_health_report_names_a_collision_and_a_group_that_its_commits_limit() {
         for row in doctor(&bootstrap) {
             if row.contains("app.a.b") {
                 collision = Some(row);
-            } else if row.contains("Group fluent is limited by its commits") {
+            } else if row.contains("Group \"fluent\" is limited by its commits") {
                 slow_commits = Some(row);
             }
         }
@@ -329,7 +329,7 @@ fn the_health_report_names_a_collision_and_a_group_that_its_commits_limit() {
     };
     let (collision, slow_commits) = wait::until("both findings", 3 * LIMIT, are_both_found)
         .expect("the health report has them");
-    assert_has(&collision, "collides with that of topic app.a_b");
+    assert_has(&collision, r#"collides with that of topic "app.a_b""#);
     assert!(!collision.contains("topic create"), "{collision}");
 
     let mut syncs_of_200_commits = || {

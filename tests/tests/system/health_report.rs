@@ -24,11 +24,13 @@ const LIMIT: Duration = Duration::from_secs(240);
 /// The number of seconds after which a writer is steady, and a group more than an experiment.
 const WARM_UP_SECONDS: usize = 60;
 
-const OLD_PASSWORD: &str = "Client logstash at 127.0.0.1 (user web) cannot log in: wrong password";
-const MISSING_ACL: &str = "Client logstash at 127.0.0.1 (user mail) may not use topic mail.";
-const SILENT: &str = "Topic firewall has gone silent";
-const HANGING: &str = "Group indexer has never committed";
-const LOSS: &str = "Group archiver has lost 50 records of topic audit";
+const OLD_PASSWORD: &str =
+    r#"Client "logstash" at 127.0.0.1 (user "web") cannot log in: wrong password"#;
+const MISSING_ACL: &str =
+    r#"Client "logstash" at 127.0.0.1 (user "mail") may not use topic "mail"."#;
+const SILENT: &str = r#"Topic "firewall" has gone silent"#;
+const HANGING: &str = r#"Group "indexer" has never committed"#;
+const LOSS: &str = r#"Group "archiver" has lost 50 records of topic "audit""#;
 
 /// A secured broker, and the shippers that write to it while the test waits.
 struct Deployment {
@@ -106,7 +108,8 @@ impl Deployment {
     fn page(&self, user: &str, path: &str) -> String {
         let header =
             format!("authorization: Basic {}\r\n", STANDARD.encode(format!("{user}:secret")));
-        http::request_with(self.http, "GET", path, &header).expect("a page").body
+        let page = http::request_with(self.http, "GET", path, &header).expect("a page");
+        page.body.replace("&quot;", "\"")
     }
 
     /// Waits until the overview, and then `doctor`, show all these texts. Returns the rows of
@@ -163,7 +166,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
     let broken = [OLD_PASSWORD, LOSS, SILENT, HANGING];
     let rows = deployment.await_health_report(&broken, &broken);
     assert!(rows.iter().any(|row| row.starts_with("deleted unread | error")), "{rows:#?}");
-    assert!(rows.iter().any(|row| row.starts_with("stopped group | ok | Group experiment")));
+    assert!(rows.iter().any(|row| row.starts_with("stopped group | ok | Group \"experiment\"")));
     assert!(!deployment.page("ops", "/").contains(HEALTHY));
     assert!(
         deployment.page("ops", "/brokers").contains(OLD_PASSWORD),
@@ -189,7 +192,7 @@ async fn each_broken_pipeline_is_named_until_it_is_repaired() {
     deployment.is_firewall_on = true;
     indexer.close().await.expect("it stops");
     let _indexer = deployment.join("firewall", Member::options("indexer"));
-    let remembered = "Group archiver lost 50 records";
+    let remembered = r#"Group "archiver" lost 50 records"#;
     deployment.await_health_report(&[HEALTHY, remembered], &["pipelines | ok | Clients write to"]);
     assert_eq!(deployment.problems(), 0.0);
 }

@@ -86,7 +86,7 @@ impl Coordinators {
             records,
             "records were deleted before a group had committed them"
         );
-        let text = format!("Group {group} has lost {records} unread records of {topic}.");
+        let text = format!("Group \"{group}\" has lost {records} unread records of \"{topic}\".");
         self.partitions.notices.add(self.node.wall_time(), (topic, Some(group)), text);
     }
 }

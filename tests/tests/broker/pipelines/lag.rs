@@ -44,7 +44,10 @@ async fn a_group_sees_the_age_of_its_backlog_its_expiry_and_the_records_that_it_
         &page("/metrics"),
         "sapwood_group_deleted_unread_records_total{group=\"indexers\",topic=\"logs\"} 2",
     );
-    assert_has(&page("/events"), "Group indexers has lost 2 unread records of logs.");
+    assert_has(
+        &page("/events"),
+        "Group &quot;indexers&quot; has lost 2 unread records of &quot;logs&quot;.",
+    );
 
     // Many clients do not commit past the marker of a transaction.
     let producer =
