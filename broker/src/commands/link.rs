@@ -15,6 +15,7 @@ use storage::dir::METADATA_DIR;
 use storage::disk::AnyDisk;
 
 use crate::migration::kraft::{self, KafkaMetadata};
+use protocol::acl::Operation;
 
 /// The commands for links.
 #[derive(Debug, Subcommand)]
@@ -85,7 +86,11 @@ impl ImportUsers {
             lines.push(format!("{verb} user {name:?}"));
             imported.extend(credentials.iter().map(|(hash, one)| link_user(name, *hash, one)));
         }
-        if !self.dry_run {
+        if self.dry_run {
+            for operation in [Operation::Alter, Operation::AlterConfigs] {
+                cli::permissions::require_on_cluster(&admin, operation, "import users").await?;
+            }
+        } else {
             admin.import_users(&imported).await?;
         }
         Ok(lines.iter().try_for_each(|line| writeln!(out, "{line}"))?)

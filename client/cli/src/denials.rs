@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use client::error::Error;
 use client::untrusted::shell_word;
 use protocol::ErrorCode;
-use protocol::acl::ResourceType;
+use protocol::acl::{Operation, ResourceType};
 use protocol::denial::MissingPermission;
 
 /// The latest missing permission for each type of resource. A process runs one command, and its
@@ -63,15 +63,26 @@ fn acl_advice(code: ErrorCode, action: &str) -> Option<String> {
         target += &format!(" {}", name.map_or_else(|| noun.to_uppercase(), shell_word));
     }
     let user = shell_word(&missing.principal);
-    let operation = missing.operation.name().to_lowercase().replace('_', "-");
     if missing.has_deny_entry {
+        let operation = operation_word(missing.operation);
         return Some(format!(
             "an ACL denies {operation} to {user}; an administrator can find it with `sapwood acl list`"
         ));
     }
-    Some(format!(
+    Some(grant_advice(&user, missing.operation, &target))
+}
+
+/// Returns the advice to allow an operation. `target` has the flags that name the resource.
+pub(crate) fn grant_advice(user: &str, operation: Operation, target: &str) -> String {
+    let operation = operation_word(operation);
+    format!(
         "an administrator can grant access: `sapwood acl create --allow {user} --operation {operation} {target}`"
-    ))
+    )
+}
+
+/// Returns an operation as `--operation` takes it.
+pub(crate) fn operation_word(operation: Operation) -> String {
+    operation.name().to_lowercase().replace('_', "-")
 }
 
 /// Returns `logs` for the noun `topic` and a phrase such as `delete topic "logs"`.

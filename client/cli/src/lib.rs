@@ -25,6 +25,7 @@ mod leading_flags;
 mod lines;
 pub mod output;
 mod parse;
+pub mod permissions;
 mod profiles;
 mod progress;
 mod signals;

@@ -4,6 +4,7 @@
 //! broker answered), the inner ones are about each topic, group or partition.
 
 mod acls;
+mod authorized_operations;
 mod cluster;
 mod config_resources;
 mod configs;
@@ -49,6 +50,7 @@ pub use crate::offsets::{
     CommitTimes, Committed, CommittedOffset, GroupOffsets, Isolation, ListedOffset, OffsetAt,
 };
 pub use acls::{Acl, AclFilter, PatternFilter};
+pub use authorized_operations::AuthorizedOperations;
 pub use cluster::{ClusterDescription, RegisteredBroker};
 pub use config_resources::ConfigResourceKind;
 pub use configs::{ConfigChange, ConfigEntry, ConfigSource, ConfigSynonym, Resource};

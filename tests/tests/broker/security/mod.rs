@@ -4,6 +4,7 @@ mod acls;
 mod audit;
 mod authorization;
 mod doctor;
+mod dry_runs;
 mod links;
 mod logins;
 mod logstash;

@@ -12,6 +12,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
+use crate::permissions;
 
 /// The arguments of `sapwood acl delete`.
 #[derive(Debug, Args)]
@@ -52,6 +53,9 @@ impl Delete {
         }
         if found.is_empty() {
             return Err(Failure::missing("no entry matches"));
+        }
+        if self.confirm.dry_run {
+            permissions::require_on_cluster(&admin, Operation::Alter, "delete ACLs").await?;
         }
         self.output.print(out, &table(&found).unabridged())?;
         if !self.confirm.dry_run {

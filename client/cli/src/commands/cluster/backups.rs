@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use client::admin::Admin;
 use client::warnings::foreign_advice;
 use jiff::SignedDuration;
+use protocol::acl::Operation;
 use protocol::extension::{
     ClaimBackups, DescribeForeignBackups, DescribeUploads, ForeignRecords, InitializeStore,
     ListBackups, ListedBackup,
@@ -17,6 +18,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, shortened, size};
+use crate::permissions;
 
 /// The arguments of `sapwood cluster backups`. Without a subcommand, it lists the backups.
 #[derive(Debug, Args)]
@@ -172,6 +174,8 @@ impl Change {
             );
         }
         if self.confirm.dry_run {
+            permissions::require_on_cluster(&admin, Operation::Alter, "initialize the store")
+                .await?;
             return Ok(writeln!(out, "would initialize the empty store: {consequence}")?);
         }
         self.confirm

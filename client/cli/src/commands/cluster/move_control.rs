@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 use clap::{Args, Subcommand};
 use client::admin::{Admin, ReplicationFactor};
 use protocol::ErrorCode;
+use protocol::acl::Operation;
 use tokio::time::Instant;
 
 use super::move_progress::{Estimate, Estimator, Moving, Route, WAIT_HINT, are_waiting, summary};
@@ -16,6 +17,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted, size};
+use crate::permissions;
 use crate::terminal;
 use crate::watch::WatchArgs;
 
@@ -179,6 +181,7 @@ impl Cancel {
             return Ok(writeln!(out, "there are no moves to cancel")?);
         }
         if self.confirm.dry_run {
+            permissions::require_on_cluster(&admin, Operation::Alter, "cancel moves").await?;
             return Ok(writeln!(out, "would cancel {count}")?);
         }
         let copied = size(moves.iter().map(Moving::copied).sum());

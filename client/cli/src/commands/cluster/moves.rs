@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::Args;
 use client::admin::{Admin, Election, RaftVoter};
 use client::cluster::{ClusterView, TopicSelection};
+use protocol::acl::Operation;
 use protocol::cordon::ALL;
 use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep};
@@ -23,6 +24,7 @@ use crate::commands::topic::deleted::warn_of_trash;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::counted;
+use crate::permissions;
 use crate::progress::Status;
 use crate::terminal;
 
@@ -248,6 +250,15 @@ impl MoveArgs {
         cordoned: Option<String>,
         out: &mut (dyn Write + Send),
     ) -> Result<bool, Failure> {
+        if self.confirm.dry_run {
+            if plan.action().is_some() {
+                permissions::require_on_cluster(admin, Operation::Alter, "move replicas").await?;
+            }
+            if cordoned.is_some() || self.throttle.is_some() {
+                let action = "change the settings of brokers";
+                permissions::require_on_cluster(admin, Operation::AlterConfigs, action).await?;
+            }
+        }
         let cordon = cordoned.map(|what| format!("cordon {what}"));
         let Some(action) = plan.action() else {
             match Moving::from_inventory(plan.inventory).len() {
@@ -397,6 +408,12 @@ impl Forget {
             return Err(refused().because(reason).advise(format!("sapwood cluster drain {node}")));
         }
         if self.confirm.dry_run {
+            permissions::require_on_cluster(
+                &admin,
+                Operation::Alter,
+                &format!("forget node {node}"),
+            )
+            .await?;
             return Ok(writeln!(out, "would forget node {node}")?);
         }
         self.confirm.ask(&self.brokers, &format!("permanently forget node {node}?"))?;

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::Admin;
+use protocol::acl::Operation;
 
 use super::{find, with_nearest};
 use crate::brokers::BrokerArgs;
@@ -11,6 +12,7 @@ use crate::complete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
+use crate::permissions;
 
 /// The arguments of `sapwood group delete`.
 #[derive(Debug, Args)]
@@ -54,7 +56,12 @@ async fn preview(
 ) -> Result<(), Failure> {
     let mut outcome = Outcome::default();
     for name in groups {
-        match find(admin, name).await {
+        let found = async {
+            let group = find(admin, name).await?;
+            permissions::require_on_group(admin, Operation::Delete, "delete", name).await?;
+            Ok::<_, Failure>(group)
+        };
+        match found.await {
             Ok(group) if group.members.is_empty() => {
                 let offsets = admin.positions(name, group.is_share()).await?.len();
                 let partitions = counted(offsets, "partition");

@@ -6,6 +6,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::Admin;
 use client::untrusted::command_line;
+use protocol::acl::Operation;
 use protocol::ids::TopicPartition;
 
 use super::find;
@@ -15,6 +16,7 @@ use crate::complete;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::counted;
+use crate::permissions;
 
 /// The arguments of `sapwood group delete-offsets`.
 #[derive(Debug, Args)]
@@ -43,6 +45,10 @@ impl DeleteOffsets {
         let is_share = find(&admin, &self.group).await?.is_share();
         let selected = self.selected(&admin, is_share).await?;
         if self.confirm.dry_run {
+            let verb = "delete the offsets of";
+            permissions::require_on_group(&admin, Operation::Delete, verb, &self.group).await?;
+            let topics = selected.iter().map(|partition| partition.topic.clone()).collect();
+            permissions::require_on_topics(&admin, Operation::Read, verb, topics).await?;
             for partition in &selected {
                 writeln!(out, "would delete the offset of {partition}")?;
             }

@@ -12,6 +12,7 @@ use clap::{ArgGroup, Args};
 use client::admin::{Admin, CommittedOffset, GroupOffsets};
 use client::error::Kind;
 use protocol::ErrorCode;
+use protocol::acl::Operation;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::plan::{Move, Target, plan, read_file};
@@ -21,6 +22,7 @@ use crate::commands::topic::require;
 use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, counted};
+use crate::permissions;
 use crate::terminal::print_note;
 
 /// The arguments of `sapwood group seek`.
@@ -88,6 +90,10 @@ impl Seek {
         }
         self.output.print(out, &listing(&moves))?;
         if !self.execute {
+            permissions::require_on_group(&admin, Operation::Read, "move", &self.group).await?;
+            let topics = wanted.iter().map(|partition| partition.topic.clone()).collect();
+            permissions::require_on_topics(&admin, Operation::Read, "commit offsets of", topics)
+                .await?;
             print_note(format!(
                 "nothing was changed; use --execute to move group \"{}\"",
                 self.group

@@ -6,11 +6,13 @@ use clap::{Args, ValueEnum};
 use client::error::Kind;
 use client::replay::{self, FailedDeadLetter, Partitioning, Report, Run};
 use protocol::ErrorCode;
+use protocol::acl::Operation;
 
 use crate::brokers::BrokerArgs;
 use crate::complete;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, Page, counted};
+use crate::permissions;
 use crate::signals::Signals;
 use crate::terminal::{print_error, print_note, try_print_error};
 
@@ -73,6 +75,11 @@ impl Replay {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut report = Report::default();
         let result = self.replay(&mut report).await;
+        if self.dry_run && !report.replayed.is_empty() {
+            let admin = self.brokers.admin()?;
+            let topics = report.replayed.keys().cloned().collect();
+            permissions::require_on_topics(&admin, Operation::Write, "replay into", topics).await?;
+        }
         // A closed output must not hide a failure of the replay.
         let printed = self.print(out, &report);
         let is_unfinished = result.is_err() || report.remaining != Some(0);

@@ -106,6 +106,7 @@ impl Check {
         if self.accept_losses && !report.read_only {
             print_note("the registry has no losses to accept");
         } else if self.accept_losses && self.confirm.dry_run {
+            self.registry.require_administrator("accept the losses").await?;
             print_note(format!("would {ACCEPTING}"));
         } else if self.accept_losses {
             self.confirm.ask_about(&endpoint.name, &format!("{ACCEPTING}?"))?;

@@ -45,6 +45,12 @@ impl Delete {
         let mut all = Vec::new();
         let mut outcome = Outcome::default();
         for subject in &self.subjects {
+            if self.confirm.dry_run
+                && self.registry.is_own()
+                && outcome.record(require_permission(&endpoint, &subject.name).await).is_none()
+            {
+                continue;
+            }
             match self.find(&endpoint, subject).await {
                 Ok(targets) => all.push(targets),
                 Err(error) => outcome.failed(endpoint.explain(&subject.name, error).await),
@@ -95,5 +101,16 @@ impl Delete {
         // A permanent deletion must follow a soft one, which may have happened earlier.
         none_if_not_found(soft)?;
         endpoint.call("DELETE", &format!("{path}?permanent=true"), None).await.map(drop)
+    }
+}
+
+/// Fails if the user may not delete in the subject. The API has no dry run, but Sapwood's registry
+/// authorizes a deletion before it rejects the version 0, which cannot exist.
+async fn require_permission(endpoint: &Endpoint, subject: &str) -> Result<(), Failure> {
+    match endpoint.call("DELETE", &version_path(subject, 0), None).await {
+        Err(error @ RegistryError::Refused { status: 403, .. }) => {
+            Err(Failure::from(error).context(format!("cannot delete in subject \"{subject}\"")))
+        }
+        _ => Ok(()),
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
+use protocol::acl::Operation;
 use schemas::{Registry, RegistryError, escape};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -11,6 +12,7 @@ use serde_json::Value;
 use super::subject::subject_path;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Exit, Failure};
+use crate::permissions;
 
 /// The number of subjects that a command reads at once.
 pub(super) const READS_AT_ONCE: usize = 8;
@@ -41,6 +43,20 @@ impl RegistryArgs {
             name: format!("cluster at {}", self.brokers.bootstrap()?),
             timeout: None,
         })
+    }
+
+    /// Returns whether the cluster's own registry is selected.
+    pub(super) fn is_own(&self) -> bool {
+        self.registry.is_none()
+    }
+
+    /// Fails if the cluster's own registry would deny a change that only administrators may make.
+    /// Another registry cannot be asked. `action` completes "cannot …".
+    pub(super) async fn require_administrator(&self, action: &str) -> Result<(), Failure> {
+        if !self.is_own() {
+            return Ok(());
+        }
+        permissions::require_on_cluster(&self.brokers.admin()?, Operation::Alter, action).await
     }
 
     /// Returns a client for another registry.

@@ -65,6 +65,7 @@ pub(super) async fn grow(
         return Ok(writeln!(out, "topic \"{name}\" already has {from} partitions")?);
     }
     if dry_run {
+        admin.validate_partitions(name, to).await?;
         return Ok(writeln!(out, "would grow topic \"{name}\" from {from} to {to} partitions")?);
     }
     admin.create_partitions(name, to).await?;

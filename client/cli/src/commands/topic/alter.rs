@@ -15,7 +15,7 @@ use crate::failure::{Failure, Outcome};
 use crate::parse::setting;
 
 /// The maximum number of topics whose settings one request changes.
-const TOPICS_PER_REQUEST: usize = 500;
+pub(super) const TOPICS_PER_REQUEST: usize = 500;
 
 /// The arguments of `sapwood topic alter`.
 #[derive(Debug, Args)]

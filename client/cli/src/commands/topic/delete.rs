@@ -17,6 +17,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, size};
+use crate::permissions;
 
 /// The arguments of `sapwood topic delete`.
 #[derive(Debug, Args)]
@@ -36,14 +37,12 @@ impl Delete {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
-        if self.confirm.dry_run || self.confirm.asks() {
+        if self.confirm.dry_run {
+            return preview(&admin, &topics, out).await;
+        }
+        if self.confirm.asks() {
             let losses = losses(&admin, &topics).await?;
             check_unprotected(&admin, &topics).await?;
-            if self.confirm.dry_run {
-                return Ok(losses
-                    .iter()
-                    .try_for_each(|loss| writeln!(out, "would delete {loss}"))?);
-            }
             let verb = if self.purge { "erase permanently" } else { "delete" };
             self.confirm.ask(&self.brokers, &format!("{verb} {}?", losses.join(",\n  and ")))?;
         }
@@ -72,6 +71,24 @@ impl Delete {
         }
         outcome.done()
     }
+}
+
+/// Prints the topics that would be deleted, and fails for those that the user may not delete.
+async fn preview(
+    admin: &Admin,
+    topics: &[TopicName],
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    let mut outcome = Outcome::default();
+    let topics = permissions::deletable_topics(admin, topics, &mut outcome).await?;
+    if !topics.is_empty() {
+        let losses = losses(admin, &topics).await?;
+        check_unprotected(admin, &topics).await?;
+        for loss in losses {
+            writeln!(out, "would delete {loss}")?;
+        }
+    }
+    outcome.done()
 }
 
 /// Erases the topics that went to the trash. Kafka has none.

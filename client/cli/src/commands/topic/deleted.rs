@@ -6,6 +6,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::Admin;
 use client::error::Kind;
+use protocol::acl::Operation;
 use protocol::extension::{DeletedTopic, ListDeletedTopics};
 use protocol::ids::{NodeId, TimestampMs, TopicId, TopicName};
 
@@ -14,6 +15,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, counted, shortened, size};
+use crate::permissions;
 
 /// The arguments of `undelete`.
 #[derive(Debug, Args)]
@@ -123,6 +125,8 @@ impl Undelete {
         };
         let renamed = if *name == *topic.name { String::new() } else { format!(" as \"{name}\"") };
         if self.confirm.dry_run {
+            let action = format!("undelete topic \"{name}\"");
+            permissions::require_on_cluster(&admin, Operation::Alter, &action).await?;
             return Ok(writeln!(out, "would undelete {}{renamed}", describe(topic))?);
         }
         admin.undelete_topic(TopicId(topic.id), &name).await.map_err(|error| {

@@ -7,6 +7,7 @@ use clap::Args;
 use client::admin::Election;
 use client::health::Replicas;
 use protocol::ErrorCode;
+use protocol::acl::Operation;
 
 use super::candidates::list;
 use super::selection::chosen;
@@ -15,6 +16,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, table};
+use crate::permissions;
 
 /// The arguments of `sapwood topic elect`.
 #[derive(Debug, Args)]
@@ -62,6 +64,7 @@ impl Elect {
             table(out, &candidates)?;
         }
         if self.confirm.dry_run {
+            permissions::require_on_cluster(&admin, Operation::Alter, "elect leaders").await?;
             for partition in &wanted {
                 writeln!(out, "would elect a leader for {partition}")?;
             }

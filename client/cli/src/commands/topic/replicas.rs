@@ -5,10 +5,12 @@ use std::io::Write;
 
 use client::admin::Admin;
 use client::cluster::TopicSelection;
+use protocol::acl::Operation;
 use protocol::ids::TopicName;
 
 use crate::commands::placement;
 use crate::failure::Failure;
+use crate::permissions;
 
 /// The maximum number of partitions in one request.
 const MOVES_PER_REQUEST: usize = 1_000;
@@ -40,6 +42,10 @@ pub(crate) async fn replicate(
     let moves = planner.moves();
     let changed: BTreeSet<_> =
         placement::targets(&moves).into_iter().map(|(partition, _)| partition.topic).collect();
+    if dry_run && !moves.is_empty() {
+        permissions::require_on_cluster(admin, Operation::Alter, "change the number of replicas")
+            .await?;
+    }
     if !dry_run {
         for moves in moves.chunks(MOVES_PER_REQUEST) {
             admin.reassign(&placement::targets(moves)).await?;

@@ -10,6 +10,7 @@ use client::admin::{
 use client::cluster::{Topic, TopicSelection};
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 
+use super::alter::TOPICS_PER_REQUEST;
 use super::trim::{self, TrimRange};
 use super::{facts, uploads};
 use crate::brokers::BrokerArgs;
@@ -47,13 +48,42 @@ pub(in crate::commands) async fn confirm_loss(
     if !confirm.asks() || !is_relevant {
         return Ok(());
     }
-    let Some(loss) = Box::pin(loss(admin, resources, changes)).await? else { return Ok(()) };
     if confirm.dry_run {
-        return Ok(writeln!(out, "would delete {loss}")?);
+        let accepted = accepted(admin, resources, changes).await?;
+        if !accepted.is_empty()
+            && let Some(loss) = Box::pin(loss(admin, &accepted, changes)).await?
+        {
+            writeln!(out, "would delete {loss}")?;
+        }
+        return Ok(());
     }
+    let Some(loss) = Box::pin(loss(admin, resources, changes)).await? else { return Ok(()) };
     // A change that the brokers refuse needs no confirmation.
     admin.alter_configs(first, changes, true).await?;
     confirm.ask(brokers, &format!("this change deletes {loss}. Apply it?"))
+}
+
+/// Returns the resources whose change the brokers would accept. The dry run of the change itself
+/// reports the others.
+async fn accepted(
+    admin: &Admin,
+    resources: &[Resource],
+    changes: &[(String, ConfigChange)],
+) -> Result<Vec<Resource>, Failure> {
+    if let [resource] = resources {
+        admin.alter_configs(resource, changes, true).await?;
+        return Ok(resources.to_vec());
+    }
+    let mut accepted = Vec::new();
+    for topics in resources.chunks(TOPICS_PER_REQUEST) {
+        let results = admin.alter_configs_of(topics, changes, true).await?;
+        for (topic, result) in topics.iter().zip(results) {
+            if result.is_ok() {
+                accepted.push(topic.clone());
+            }
+        }
+    }
+    Ok(accepted)
 }
 
 /// Returns the change of one of [`KEYS`] in a resource.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use clap::Args;
 use client::admin::{Admin, Isolation, OffsetAt, OffsetBounds};
 use client::cluster::ClusterView;
+use protocol::acl::Operation;
 use protocol::ids::{Offset, TopicPartition};
 
 use super::selection::chosen;
@@ -17,6 +18,7 @@ use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, shortened, size};
+use crate::permissions;
 
 /// The prediction if the brokers make none.
 const WHOLE_SEGMENTS: &str = "would free only the segments that hold no later records";
@@ -53,9 +55,25 @@ impl Trim {
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
         let wanted = chosen(&view, &topics, &self.partitions)?;
-        let ranges = self.plan(&admin, &wanted).await?;
+        let mut ranges = self.plan(&admin, &wanted).await?;
         if ranges.is_empty() {
             return Ok(writeln!(out, "there are no records to delete")?);
+        }
+        let mut outcome = Outcome::default();
+        if self.confirm.dry_run {
+            let verb = "delete records of";
+            let permitted = permissions::permitted_topics(
+                &admin,
+                Operation::Delete,
+                verb,
+                &topics,
+                &mut outcome,
+            );
+            let permitted = BTreeSet::from_iter(permitted.await?);
+            ranges.retain(|partition, _| permitted.contains(&partition.topic));
+            if ranges.is_empty() {
+                return outcome.done();
+            }
         }
         let estimate = TrimEstimate::of(
             &admin,
@@ -68,11 +86,9 @@ impl Trim {
             for (partition, range) in &ranges {
                 writeln!(out, "would trim {partition} from {} to {}", range.from, range.to)?;
             }
-            return Ok(writeln!(
-                out,
-                "would delete {}\n{prediction}",
-                loss(&admin, &view, &ranges).await
-            )?);
+            let loss = loss(&admin, &view, &ranges).await;
+            writeln!(out, "would delete {loss}\n{prediction}")?;
+            return outcome.done();
         }
         if self.confirm.asks() {
             let loss = loss(&admin, &view, &ranges).await;
@@ -80,7 +96,6 @@ impl Trim {
         }
         let before =
             ranges.iter().map(|(partition, range)| (partition.clone(), Some(range.to))).collect();
-        let mut outcome = Outcome::default();
         let mut done = BTreeSet::new();
         for (partition, trimmed) in admin.delete_records(&before).await? {
             if let Some(start) = outcome.record(trimmed) {

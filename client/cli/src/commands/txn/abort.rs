@@ -9,12 +9,14 @@ use std::io::Write;
 use clap::{ArgGroup, Args};
 use client::admin::{Admin, OpenTransaction, TransactionInPartition, open_transactions};
 use client::untrusted::command_line;
+use protocol::acl::Operation;
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, TimestampMs, TopicPartition};
 
 use crate::args::PartitionsArg;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
+use crate::permissions;
 use crate::terminal::print_note;
 
 /// The arguments of `sapwood txn abort`.
@@ -60,6 +62,11 @@ impl Abort {
             ));
         }
         if self.confirm.dry_run {
+            // Either permission is enough.
+            if !admin.cluster_operations().await?.allows(Operation::ClusterAction) {
+                permissions::require_on_cluster(&admin, Operation::Alter, &format!("abort {what}"))
+                    .await?;
+            }
             return Ok(writeln!(out, "would abort {what}")?);
         }
         self.confirm.ask(&self.brokers, &format!("abort {what}?"))?;

@@ -40,7 +40,8 @@ impl Terminate {
         }
         let what = format!("the transaction of \"{id}\" and fence producer {}", described.producer);
         if self.confirm.dry_run {
-            return Ok(writeln!(out, "would abort {what}")?);
+            // No request reports the permissions on a transactional id.
+            return Ok(writeln!(out, "would abort {what}, if this user may write to that id")?);
         }
         self.confirm.ask(&self.brokers, &format!("abort {what}?"))?;
         admin.fence_producer(id).await?;

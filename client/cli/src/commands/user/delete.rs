@@ -4,10 +4,12 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::CredentialChange;
+use protocol::acl::Operation;
 
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
+use crate::permissions;
 
 /// The arguments of `sapwood user delete`.
 #[derive(Debug, Args)]
@@ -25,7 +27,9 @@ impl Delete {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let names: Vec<&str> = self.users.iter().map(String::as_str).collect();
-        if !self.confirm.dry_run {
+        if self.confirm.dry_run {
+            permissions::require_on_cluster(&admin, Operation::Alter, "delete users").await?;
+        } else {
             self.confirm.ask(&self.brokers, &format!("delete {}?", names.join(", ")))?;
         }
         let mut outcome = Outcome::default();

@@ -18,6 +18,7 @@ use crate::commands::configs::Change;
 use crate::commands::topic::{add_partitions, delete, replicas};
 use crate::commands::user::password;
 use crate::failure::{Failure, Outcome};
+use crate::permissions;
 
 /// Executes steps on a cluster.
 pub(super) struct Executor<'a> {
@@ -69,7 +70,10 @@ impl<'a> Executor<'a> {
                 });
                 self.passwords.insert(user.clone(), read?);
             }
-            Step::DeleteTopics(topics) => delete::check_unprotected(admin, topics).await?,
+            Step::DeleteTopics(topics) => {
+                permissions::deletable_topics(admin, topics, outcome).await?;
+                delete::check_unprotected(admin, topics).await?;
+            }
             // The protocol cannot validate these steps.
             Step::CreateAcls(_) | Step::DeleteAcls(_) | Step::DeleteCredentials { .. } => {}
         }

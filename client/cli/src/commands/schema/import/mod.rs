@@ -61,6 +61,9 @@ struct Importer<'a> {
 
 impl Import {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if self.dry_run {
+            self.registry.require_administrator("import schemas").await?;
+        }
         let mut importer = Importer {
             source: self.registry.endpoint_at(&self.from)?,
             target: Target::new(self.registry.endpoint()?, self.dry_run),
