@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Extension, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::health::{PipelineFacts, ProblemKind};
+use client::health::{PipelineFacts, ProblemKind, Severity};
 use http_server::Allowance;
 use protocol::impersonation::Impersonation;
 use server::Broker;
@@ -21,8 +21,8 @@ use super::partition_metrics::{PartitionMetrics, reporter};
 use super::state::Console;
 use super::{group_metrics, observe, transactions};
 
-/// The maximum number of subjects of one kind of problem that get a series of their own.
-const SUBJECTS_MAX: usize = 10;
+/// The maximum number of subjects of one kind and severity that get a series of their own.
+const SUBJECTS_MAX: usize = 100;
 
 /// Limits the pages that are rendered at once, because a page can only reserve its memory when its
 /// size is known.
@@ -106,20 +106,24 @@ async fn facts_to_report(console: &Console, broker: &Broker) -> Option<Arc<Pipel
 fn problems(facts: &PipelineFacts, page: &mut Page) {
     let problems = facts.problems();
     for kind in ProblemKind::ALL {
-        let mut found = problems
-            .iter()
-            .filter(|problem| problem.kind == kind && problem.needs_attention())
-            .peekable();
-        if found.peek().is_none() {
-            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), ""], 0.0);
+        let found = Vec::from_iter(
+            problems.iter().filter(|problem| problem.kind == kind && problem.needs_attention()),
+        );
+        if found.is_empty() {
+            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), "", ""], 0.0);
         }
-        for problem in found.by_ref().take(SUBJECTS_MAX) {
-            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), &problem.subject], 1.0);
-        }
-        if let others @ 1.. = found.count() {
-            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), OTHERS], others as f64);
+        for (severity, label) in [(Severity::Error, "error"), (Severity::Warning, "warning")] {
+            let mut alike = found.iter().filter(|problem| problem.finding.severity == severity);
+            for problem in alike.by_ref().take(SUBJECTS_MAX) {
+                page.sample(&PIPELINE_PROBLEMS, &[kind.name(), label, &problem.subject], 1.0);
+            }
+            if let others @ 1.. = alike.count() {
+                page.sample(&PIPELINE_PROBLEMS, &[kind.name(), label, OTHERS], others as f64);
+            }
         }
     }
+    let dismissed = problems.iter().filter(|problem| problem.is_dismissed()).count();
+    page.sample(&PIPELINE_DISMISSED, &[], dismissed as f64);
 }
 
 /// Adds the use of quotas.

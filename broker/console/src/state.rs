@@ -141,6 +141,11 @@ impl Console {
         self.pipelines.get(wait, collect).await.unwrap_or_default()
     }
 
+    /// Makes the next page collect the facts about pipelines again, so that it shows a change.
+    pub(crate) fn forget_pipelines(&self) {
+        self.pipelines.clear();
+    }
+
     /// Returns the quorum if the broker cannot start without it.
     pub(crate) async fn missing_quorum(&self) -> Option<Arc<MissingQuorum>> {
         let joining = self.joining.get()?;

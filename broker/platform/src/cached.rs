@@ -53,6 +53,11 @@ impl<T: Send + Sync + 'static> Cached<T> {
         self.newer_than(USABLE)
     }
 
+    /// Drops the value, so that the next request computes it again.
+    pub fn clear(&self) {
+        *self.latest.lock() = None;
+    }
+
     fn newer_than(&self, age: Duration) -> Option<Arc<T>> {
         let latest = self.latest.lock();
         latest.as_ref().filter(|(at, _)| at.elapsed() < age).map(|(_, value)| Arc::clone(value))

@@ -9,6 +9,7 @@ mod cluster;
 mod config_resources;
 mod configs;
 mod describe_topics;
+mod dismissals;
 mod elections;
 mod extensions;
 mod features;

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use protocol::extension::{Backlog, CommitWait, LagTrend, Pipelines};
 
+use super::dismissal::Occurrence;
 use super::display;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
@@ -13,6 +14,9 @@ use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 
 /// The time without a further loss after which a group that reads again counts as recovered.
 const RECOVERED_AFTER_MS: i64 = 60_000;
+
+/// The time before the deletion of unread records from which a stall may be an error.
+const EXPIRY_ERROR_MS: i64 = 6 * 3_600_000;
 
 /// The prefix of the groups of kafka-console-consumer.sh, which never commit.
 const CONSOLE_CONSUMER: &str = "console-consumer-";
@@ -23,6 +27,11 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let backlogs = reports.iter().flat_map(|report| &report.backlogs);
     let mut found =
         Vec::from_iter(backlogs.filter_map(|backlog| Some((classify(backlog)?, backlog))));
+    for ((severity, kind), backlog) in &mut found {
+        if *severity == Severity::Warning && is_about_to_lose(*kind, backlog) {
+            *severity = Severity::Error;
+        }
+    }
     found.sort_by_key(|((severity, kind), backlog)| {
         (Reverse(*severity), *kind, Reverse((backlog.deleted_unread, backlog.stalled_ms)))
     });
@@ -48,7 +57,7 @@ pub(super) fn slow_commits(wait: &CommitWait) -> Problem {
     }
     let finding = Finding { severity: Severity::Warning, cause, advice };
     let subject = display::phrase(&wait.group);
-    Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding }
+    Problem { kind: ProblemKind::SlowCommits, variant: 0, subject, finding, occurrence: None }
 }
 
 /// A group that has run only briefly was probably an experiment, so its problems are one
@@ -75,6 +84,15 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     })
 }
 
+/// Returns whether the oldest record that waits for a stalled group has used up half of its
+/// retention, and has only hours left.
+fn is_about_to_lose(kind: ProblemKind, backlog: &Backlog) -> bool {
+    use ProblemKind as K;
+    let limit_ms = backlog.age_ms.unwrap_or(0).min(EXPIRY_ERROR_MS);
+    matches!(kind, K::StuckGroup | K::StoppedGroup | K::UnreadTopic)
+        && backlog.expires_ms.is_some_and(|ms| ms < limit_ms)
+}
+
 /// The lost records never come back. The loss counts as over once the group has moved past them,
 /// and loses no more.
 fn is_losing(backlog: &Backlog) -> bool {
@@ -90,7 +108,11 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
     };
     let finding = Finding { severity, cause: format!("Group {group} {statement}."), advice };
     let is_blocked = kind == ProblemKind::StuckGroup && backlog.blocked_partition.is_some();
-    Problem { kind, variant: i16::from(is_blocked), subject, finding }
+    let mut occurrence = None;
+    if matches!(backlog.trend(), LagTrend::Stopped | LagTrend::Stuck) {
+        occurrence = Occurrence::of(&backlog.group, backlog.stalled_ms);
+    }
+    Problem { kind, variant: i16::from(is_blocked), subject, finding, occurrence }
 }
 
 /// Returns the statement about deleted records, and the advice.

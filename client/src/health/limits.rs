@@ -38,7 +38,7 @@ fn problem(limit: Limit, usage: &LimitUsage) -> Problem {
     let noun = limit.name().replace('_', " ");
     let subject = format!("{noun} of {} on broker {broker}", display::phrase(&usage.tenant));
     let finding = Finding { severity, cause, advice: remedy(limit, usage) };
-    Problem { kind, variant: limit as i16, subject, finding }
+    Problem { kind, variant: limit as i16, subject, finding, occurrence: None }
 }
 
 /// Returns what the limit refuses, and how much of it is used.

@@ -5,6 +5,7 @@
 //! broker's own metadata. Brokers measure the lag as a time, and
 //! [`Backlog::trend`](protocol::extension::Backlog::trend) classifies it.
 
+mod dismissal;
 mod display;
 mod groups;
 mod lag;
@@ -12,6 +13,7 @@ mod limits;
 mod outage;
 mod pipelines;
 mod problem;
+mod queues;
 mod refusals;
 mod replicas;
 mod report;
@@ -20,12 +22,13 @@ mod silence;
 mod tests;
 mod timing;
 
+pub use self::dismissal::{DISMISSALS_KEY, retain_relevant_dismissals};
 pub use self::lag::{lag, unread};
 pub use self::outage::{
     BrokenLink, NodeFacts, Outage, UnavailableBroker, Voter, broker_name,
     no_broker_reaches_controller, quorum_advice,
 };
-pub use self::pipelines::PipelineFacts;
+pub use self::pipelines::{DismissalPlan, PipelineFacts};
 pub use self::problem::{Problem, ProblemKind};
 pub use self::replicas::{Condition, Replicas};
 pub use self::report::{Finding, HealthReport, Severity};

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use super::dismissal::Occurrence;
 use super::display;
 use super::report::{Finding, Severity};
 use crate::wording::{NAMED_MAX, grouped};
@@ -17,9 +18,12 @@ pub struct Problem {
     pub subject: String,
     /// The text for an operator.
     pub finding: Finding,
+    /// `None` if it is unknown when the cause began.
+    pub(super) occurrence: Option<Occurrence>,
 }
 
-/// The rules for pipelines, with causes before their effects.
+/// The rules for pipelines, with causes before their effects. Silence comes last, because it is
+/// often intended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProblemKind {
     /// A broker refuses clients, because they have used up one of its limits.
@@ -40,10 +44,10 @@ pub enum ProblemKind {
     RebalanceLoop,
     /// Records were deleted before a group had committed them.
     DeletedUnread,
-    /// A topic had steady writes, and gets none now.
-    SilentTopic,
-    /// A steady writer has stopped, while others still write to its topic.
-    SilentClient,
+    /// The dead letters of a share group cannot be written.
+    FailingDeadLetters,
+    /// Most jobs of a share group are rejected, or reach the delivery limit.
+    FailingJobs,
     /// A group has members and waiting records, but no committed offset in their partition.
     NeverCommitted,
     /// A group has members and waiting records, but an offset does not advance.
@@ -56,11 +60,15 @@ pub enum ProblemKind {
     SlowCommits,
     /// A group reads, but too slowly: it is an hour behind, or is about to lose records.
     FallingBehind,
+    /// A topic had steady writes, and gets none now.
+    SilentTopic,
+    /// A steady writer has stopped, while others still write to its topic.
+    SilentClient,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 19] = [
         Self::LimitReached,
         Self::LimitNear,
         Self::RefusedLogin,
@@ -70,14 +78,16 @@ impl ProblemKind {
         Self::RefusedJoin,
         Self::RebalanceLoop,
         Self::DeletedUnread,
-        Self::SilentTopic,
-        Self::SilentClient,
+        Self::FailingDeadLetters,
+        Self::FailingJobs,
         Self::NeverCommitted,
         Self::StuckGroup,
         Self::StoppedGroup,
         Self::UnreadTopic,
         Self::SlowCommits,
         Self::FallingBehind,
+        Self::SilentTopic,
+        Self::SilentClient,
     ];
 
     /// Returns the name in metrics, such as `refused_login`.
@@ -99,6 +109,10 @@ impl ProblemKind {
             Self::RebalanceLoop => ("rebalance_loop", "groups keep losing members"),
             Self::FallingBehind => ("falling_behind", "groups are falling behind"),
             Self::DeletedUnread => ("deleted_unread", "groups have lost unread records"),
+            Self::FailingDeadLetters => {
+                ("failing_dead_letters", "groups cannot write their dead letters")
+            }
+            Self::FailingJobs => ("failing_jobs", "groups keep failing their jobs"),
             Self::SilentTopic => ("silent_topic", "topics have gone silent"),
             Self::SilentClient => ("silent_client", "clients have stopped writing"),
             Self::NeverCommitted => ("never_committed", "groups have never committed"),
@@ -114,13 +128,17 @@ impl Problem {
     /// problems gives a few findings. A merged finding names the first subjects with their causes,
     /// and has the advice for the very first.
     pub fn merged(problems: &[Self]) -> Vec<(ProblemKind, Finding)> {
-        let alike = problems.chunk_by(|a, b| a.rank() == b.rank());
-        alike.map(|alike| (alike[0].kind, merge(alike))).collect()
+        Self::alike(problems).map(|alike| (alike[0].kind, merge(alike))).collect()
+    }
+
+    /// Returns the problems behind each finding of [`Self::merged`].
+    pub fn alike(problems: &[Self]) -> impl Iterator<Item = &[Self]> {
+        problems.chunk_by(|a, b| a.rank() == b.rank())
     }
 
     /// Returns its sort key. Problems with the same key can be merged.
-    pub(super) fn rank(&self) -> (Reverse<Severity>, ProblemKind, i16) {
-        (Reverse(self.finding.severity), self.kind, self.variant)
+    pub(super) fn rank(&self) -> (Reverse<Severity>, bool, ProblemKind, i16) {
+        (Reverse(self.finding.severity), self.is_dismissed(), self.kind, self.variant)
     }
 
     /// Returns whether an operator has to act.
@@ -130,6 +148,14 @@ impl Problem {
 }
 
 fn merge(alike: &[Problem]) -> Finding {
+    let mut finding = summarize(alike);
+    if alike[0].is_dismissed() {
+        finding.cause.insert_str(0, "Dismissed: ");
+    }
+    finding
+}
+
+fn summarize(alike: &[Problem]) -> Finding {
     let Problem { kind, finding: first, .. } = &alike[0];
     if alike.len() == 1 {
         return first.clone();

@@ -5,6 +5,7 @@ use protocol::batch::validate::MISSING_KEY;
 use protocol::extension::{Pipelines, Refusal};
 use protocol::{ApiKey, ErrorCode};
 
+use super::dismissal::Occurrence;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
 use super::{display, timing};
@@ -62,7 +63,9 @@ pub(super) fn problem(refusal: &Refusal) -> Problem {
         cause: format!("Client {client} {statement}."),
         advice: format!("It has been refused for {span}. {remedy}"),
     };
-    Problem { kind, variant: refusal.error.code, subject, finding }
+    let lasted_ms = refusal.timing.span_ms.saturating_add(refusal.timing.idle_ms);
+    let occurrence = Occurrence::of(&refusal.client.address, lasted_ms);
+    Problem { kind, variant: refusal.error.code, subject, finding, occurrence }
 }
 
 fn code(refusal: &Refusal) -> ErrorCode {

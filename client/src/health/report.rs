@@ -41,6 +41,6 @@ pub enum Severity {
     Notice,
     /// Records are late, or at risk.
     Warning,
-    /// Records are refused or lost.
+    /// Records are refused or lost, or are about to be lost.
     Error,
 }

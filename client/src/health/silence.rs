@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use protocol::extension::{ClientName, EventTiming, Pipelines, Refusal, TopicWrites};
 
+use super::dismissal::Occurrence;
 use super::display;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
@@ -109,11 +110,13 @@ impl<'a> Topic<'a> {
             advice: self.advice(&self.timing, &check),
         };
         let subject = display::phrase(self.name);
-        Problem { kind: ProblemKind::SilentTopic, variant: 0, subject, finding }
+        let occurrence = Occurrence::of(self.name, self.timing.idle_ms);
+        Problem { kind: ProblemKind::SilentTopic, variant: 0, subject, finding, occurrence }
     }
 
     fn silent_client(&self, client: &ClientName, writes: &EventTiming) -> Problem {
         let subject = display::client_subject(client);
+        let occurrence = Occurrence::of(&client.address, writes.idle_ms);
         let client = display::client(client);
         let idle = display::duration(writes.idle_ms);
         let topic = display::name(self.name);
@@ -122,7 +125,7 @@ impl<'a> Topic<'a> {
             cause: format!("Client {client} stopped writing to topic {topic} {idle} ago."),
             advice: self.advice(writes, "Check that it runs, and that it has input."),
         };
-        Problem { kind: ProblemKind::SilentClient, variant: 0, subject, finding }
+        Problem { kind: ProblemKind::SilentClient, variant: 0, subject, finding, occurrence }
     }
 
     fn advice(&self, writes: &EventTiming, check: &str) -> String {

@@ -8,6 +8,9 @@ use super::ProblemKind::*;
 use super::Severity::{Error, Notice, Warning};
 use super::*;
 
+mod dismissals;
+mod queues;
+
 const HOUR: i64 = 3_600;
 
 /// A claim, the reports of the brokers, and the expected problems.

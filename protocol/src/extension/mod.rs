@@ -35,8 +35,8 @@ pub use self::clients::{
 pub use self::codec::Reply;
 pub use self::peers::{ListPeerFailures, PeerFailure};
 pub use self::pipelines::{
-    ClientName, CommitWait, DescribePipelines, EventTiming, Limit, LimitUsage, Pipelines, Refusal,
-    TopicWrites, Writer,
+    ClientName, CommitWait, DeadLetterFailure, DescribePipelines, EventTiming, FailedJobs, Limit,
+    LimitUsage, Pipelines, Refusal, TopicWrites, Writer,
 };
 pub use self::queue::{DescribeQueues, HintBacklogs, Queue};
 pub use self::registry::{

@@ -31,6 +31,14 @@ messages! {
         limits: Vec<LimitUsage>,
         /// The groups whose consumers spend most of their time waiting for offset commits.
         commit_waits: Vec<CommitWait>,
+        /// The share groups in which most jobs have recently failed, in this broker's partitions.
+        failed_jobs: Vec<FailedJobs>,
+        /// The share groups whose dead letters this broker cannot write.
+        dead_letter_failures: Vec<DeadLetterFailure>,
+        /// The members of the setting `health.dismissed.findings`.
+        dismissals: Vec<String>,
+        /// The time of this broker's clock, in milliseconds since 1970. It dates dismissals.
+        wall_time_ms: i64,
         /// True if the user may not see all facts.
         is_restricted: bool,
     }
@@ -112,6 +120,40 @@ messages! {
         is_synced: bool,
     }
 
+    /// The jobs on which a share group has given up, since more began to fail than were accepted.
+    #[derive(Debug, Default)]
+    FailedJobs {
+        /// The group.
+        group: String,
+        /// The topic.
+        topic: String,
+        /// The time since the first of them.
+        lasted_ms: i64,
+        /// The number that a member has rejected.
+        rejected: i64,
+        /// The number that a member has released in their last delivery.
+        released: i64,
+        /// The number whose lock has expired in their last delivery.
+        timed_out: i64,
+        /// The number whose member has lost its session in their last delivery.
+        disconnected: i64,
+        /// True if the group has a dead letter topic.
+        has_dead_letters: bool,
+    }
+
+    /// A series of failed attempts to write the dead letters of a share group.
+    #[derive(Debug, Default)]
+    DeadLetterFailure {
+        /// The group.
+        group: String,
+        /// The topic from which the dead letters come.
+        topic: String,
+        /// The reason for the last failure, as a phrase.
+        reason: String,
+        /// The time from the first attempt to the last.
+        span_ms: i64,
+    }
+
     /// The writes to a topic.
     #[derive(Debug, Default)]
     TopicWrites {
@@ -191,13 +233,31 @@ impl Limit {
     }
 }
 
+impl FailedJobs {
+    /// Returns the number of jobs.
+    pub fn total(&self) -> i64 {
+        let counts = [self.rejected, self.released, self.timed_out, self.disconnected];
+        counts.into_iter().fold(0, i64::saturating_add)
+    }
+
+    /// Adds later failures, or those that another broker has seen.
+    pub fn add(&mut self, other: &Self) {
+        self.lasted_ms = self.lasted_ms.max(other.lasted_ms);
+        self.rejected = self.rejected.saturating_add(other.rejected);
+        self.released = self.released.saturating_add(other.released);
+        self.timed_out = self.timed_out.saturating_add(other.timed_out);
+        self.disconnected = self.disconnected.saturating_add(other.disconnected);
+        self.has_dead_letters = other.has_dead_letters;
+    }
+}
+
 impl Pipelines {
     /// Removes the facts that a user may not see. `may_describe` has the permissions of that user,
-    /// whose name is `principal`.
+    /// whose name is `principal`. The dismissals remain, because only `client::health` reads them.
     pub fn restrict(&mut self, principal: &str, may_describe: impl Fn(ResourceType, &str) -> bool) {
         let sees_all_clients = may_describe(ResourceType::Cluster, CLUSTER_NAME);
         let may_see = |client: &ClientName| sees_all_clients || client.principal == principal;
-        let before = (self.topics.len(), self.backlogs.len());
+        let before = (self.topics.len(), self.backlogs.len(), self.failed_jobs.len());
         self.refusals.retain(|refusal| may_see(&refusal.client));
         for Refusal { error, group, colliding_topic, .. } in &mut self.refusals {
             for (resource, name) in [
@@ -218,9 +278,14 @@ impl Pipelines {
             may_describe(ResourceType::Group, &backlog.group)
                 && may_describe(ResourceType::Topic, &backlog.topic)
         });
+        let may_see_queue = |group: &str, topic: &str| {
+            may_describe(ResourceType::Group, group) && may_describe(ResourceType::Topic, topic)
+        };
+        self.failed_jobs.retain(|jobs| may_see_queue(&jobs.group, &jobs.topic));
+        self.dead_letter_failures.retain(|failure| may_see_queue(&failure.group, &failure.topic));
         self.limits.retain(|usage| sees_all_clients || usage.tenant == principal);
         self.commit_waits.retain(|wait| may_describe(ResourceType::Group, &wait.group));
-        self.is_restricted |=
-            !sees_all_clients || before != (self.topics.len(), self.backlogs.len());
+        self.is_restricted |= !sees_all_clients
+            || before != (self.topics.len(), self.backlogs.len(), self.failed_jobs.len());
     }
 }

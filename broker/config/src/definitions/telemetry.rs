@@ -43,6 +43,11 @@ section! {
     /// metrics. It also limits the pairs of a group and a topic. Groups with members, problems or
     /// lag are preferred. Sapwood-specific.
     metrics_group_offsets_max: Count<i32> = "metrics.group.offsets.max", "5000", at_least(0), CLUSTER_WIDE;
+    /// The warnings of the health report that were
+    /// [dismissed](../guides/pipelines.md#dismissing-a-finding), each as `kind:name:time`.
+    /// `sapwood doctor --dismiss` and the console maintain this list. Unset it to restore the
+    /// warnings. Sapwood-specific.
+    health_dismissed_findings: Vec<String> = "health.dismissed.findings", "", Check::Any, CLUSTER_WIDE;
 
     /// The address of a Graphite server to which metrics are pushed, as `host:port`; empty for
     /// none. It must accept Carbon's plaintext protocol. Metrics are sent under Sapwood's own

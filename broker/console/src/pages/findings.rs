@@ -56,8 +56,8 @@ fn banner(findings: &[Finding]) -> Markup {
     }
 }
 
-/// Renders a finding in full.
-pub(super) fn card(finding: &Finding) -> Markup {
+/// Renders a finding in full, above the form that acts on it.
+pub(super) fn card(finding: &Finding, form: Option<Markup>) -> Markup {
     html! {
         section class={ "finding " (class(finding.severity)) } {
             h2 { (finding.cause) }
@@ -66,6 +66,7 @@ pub(super) fn card(finding: &Finding) -> Markup {
                 (with_code(&finding.advice))
                 @if !finding.details.is_empty() { " " a href=(finding.details) { "Details" } }
             }
+            @if let Some(form) = form { (form) }
         }
     }
 }
@@ -108,8 +109,14 @@ fn waiting(MissingQuorum(voters): &MissingQuorum) -> Response {
         effects.push(format!("{noun} {} {verb} not accept connections.", list(&down, "and")));
     }
     let cause = "This broker is waiting for a majority of the controllers.".to_owned();
-    let finding =
-        Finding { severity: Severity::Critical, cause, effects, advice, details: String::new() };
-    let content = html! { h1 { "The broker is starting" } (card(&finding)) };
+    let finding = Finding {
+        severity: Severity::Critical,
+        cause,
+        effects,
+        advice,
+        details: String::new(),
+        dismissible: Vec::new(),
+    };
+    let content = html! { h1 { "The broker is starting" } (card(&finding, None)) };
     (StatusCode::SERVICE_UNAVAILABLE, layout("Starting", "/", &content)).into_response()
 }

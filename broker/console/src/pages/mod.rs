@@ -110,6 +110,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
 /// Returns the routes of the pages with forms, and of the changes that they make.
 fn forms() -> Router<Console> {
     Router::new()
+        .route("/dismiss", post(pipelines::dismiss))
         .route("/deleted-topics", get(deleted::page).post(deleted::undelete))
         .route("/new-topic", get(new_topic::page).post(new_topic::create))
         .route("/topics/{topic}/records", get(records::page))

@@ -4,9 +4,10 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
+use super::context::PageContext;
 use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{layout, percent_encode, scrolling_table, starting};
-use super::pipelines::Pipelines;
+use super::pipelines::{Pipelines, dismissal_form};
 use super::topics::TopicRow;
 use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
@@ -22,7 +23,11 @@ use crate::state::{Console, SNAPSHOT_WAIT};
 /// The maximum number of topics and of groups in the overview. Their own pages show all of them.
 const SHOWN: usize = 8;
 
-pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
+pub(super) async fn page(
+    State(console): State<Console>,
+    viewer: Viewer,
+    context: PageContext,
+) -> Response {
     let Some(broker) = console.broker() else { return starting() };
     let (snapshot, lags, facts) = tokio::join!(
         console.snapshot(SNAPSHOT_WAIT),
@@ -43,7 +48,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
             h1 { "Cluster overview" }
             p.quiet { code { (broker.cluster_id()) } ", as seen by node " (snapshot.here) }
         }
-        (health_report(&snapshot, found, pipelines))
+        (health_report(&context, &snapshot, found, pipelines))
         (snapshot.work(broker, || warnings::section(broker, &snapshot, &viewer)))
         (tiles(&snapshot, &listed))
         (chart::load(&history))
@@ -59,6 +64,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
 }
 
 fn health_report(
+    context: &PageContext,
     snapshot: &ClusterSnapshot,
     of_cluster: Vec<Finding>,
     pipelines: Pipelines,
@@ -78,7 +84,7 @@ fn health_report(
                 }
             }
         }
-        @for finding in &found { (findings::card(finding)) }
+        @for finding in &found { (findings::card(finding, dismissal_form(context, finding))) }
     }
 }
 

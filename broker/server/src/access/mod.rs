@@ -17,7 +17,7 @@ pub mod permissions;
 mod quota_usage;
 pub(crate) mod refusals;
 pub mod requesters;
-mod tracking_budget;
+pub(crate) mod tracking_budget;
 mod usage;
 mod writers;
 

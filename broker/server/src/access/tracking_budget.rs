@@ -1,4 +1,4 @@
-//! The part of a tenant's memory pool that the lists of clients and writers may use.
+//! The part of a tenant's memory pool that the lists of clients, writers and failed jobs may use.
 //!
 //! These lists only inform the operator, so they leave most of the pool to the state that the
 //! tenant's clients need.
@@ -12,7 +12,7 @@ const HEADROOM_FACTOR: usize = 4;
 const BYTES_MAX: usize = 24 << 20;
 
 /// Returns whether the tenant may add entries of this many bytes.
-pub(super) fn covers(memory_pool: &MemoryPool, more: usize) -> bool {
+pub(crate) fn covers(memory_pool: &MemoryPool, more: usize) -> bool {
     let bytes = memory_pool.held(MemoryCategory::Activity) + more;
     bytes <= BYTES_MAX && memory_pool.can_retain(HEADROOM_FACTOR * bytes)
 }

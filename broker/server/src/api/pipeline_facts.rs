@@ -37,11 +37,12 @@ impl Broker {
     }
 
     /// Records the times of leader changes for the rule about silent topics, and forgets old
-    /// writers. Must be called every few seconds.
+    /// writers and failures. Must be called every few seconds.
     pub fn refresh_activity(&self) {
         let now = self.node.platform.clock.instant();
         self.access.writers.refresh(&self.image(), now);
         self.access.clients.evict_idle(now);
+        self.queues.failures.evict_ended(now);
     }
 
     /// Returns only the writes to these topics.
@@ -60,13 +61,17 @@ impl Broker {
         let backlogs = self.coordinators.backlogs_needing_attention();
         let image = self.image();
         let are_commits_synced = !sets_write_caching(&image, TopicName::CONSUMER_OFFSETS);
-        Pipelines {
+        let mut facts = Pipelines {
             limits: self.limit_usage(),
             commit_waits: self.coordinators.commit_waits.limited(now, are_commits_synced),
             refusals: self.access.refusals.list(&image, now),
             topics: self.access.writers.list(&image, now),
             backlogs,
-            is_restricted: false,
-        }
+            dismissals: self.config().telemetry.health_dismissed_findings.clone(),
+            wall_time_ms: self.wall_time().get(),
+            ..Pipelines::default()
+        };
+        self.queues.failures.add_to(&mut facts, &image, now);
+        facts
     }
 }

@@ -72,7 +72,10 @@ impl Coordinators {
 
     /// Returns the backlogs that needed attention in the last sample of each group.
     pub(crate) fn backlogs_needing_attention(&self) -> Vec<Backlog> {
-        self.backlogs.lock().needing_attention()
+        let backlogs = self.backlogs.lock();
+        let mut found = backlogs.needing_attention();
+        backlogs.extend_stalls(&mut found, self.node.wall_time().get());
+        found
     }
 
     fn report_loss(&self, backlog: &Backlog, records: i64) {
@@ -146,6 +149,18 @@ impl Backlogs {
     /// Returns the backlogs that needed attention in each group's last sample.
     fn needing_attention(&self) -> Vec<Backlog> {
         self.groups.values().flat_map(|history| history.needing_attention.iter().cloned()).collect()
+    }
+
+    /// Adds the age of its sample to each stall. A dismissal depends on when the stall began, and
+    /// the last sample of an idle group may be minutes old.
+    fn extend_stalls(&self, backlogs: &mut [Backlog], now: i64) {
+        for backlog in backlogs {
+            if matches!(backlog.trend(), LagTrend::Stopped | LagTrend::Stuck)
+                && let Some(history) = self.groups.get(&backlog.group)
+            {
+                backlog.stalled_ms += (now - history.seen_at).max(0);
+            }
+        }
     }
 
     /// Returns whether a group has members, or has recently had members or committed.

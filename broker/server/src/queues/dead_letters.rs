@@ -92,13 +92,20 @@ pub(super) async fn run(queues: &Arc<Queues>, share: &Arc<SharePartition>) {
             continue;
         }
         let done = match Box::pin(write(queues, share, &dead_letters, permit)).await {
-            Ok(Progress::Done(count)) => count,
+            Ok(Progress::Done(count)) => {
+                if share.with(|state| state.dead_letter_failure.is_some()) {
+                    queues.failures.end_failed_writes(share);
+                }
+                count
+            }
             Ok(Progress::TooLarge(excess, size_limits)) => {
-                oversized.add(share, dead_letters[0].0, (excess, size_limits));
+                oversized.add(queues, share, dead_letters[0].0, (excess, size_limits));
                 0
             }
             Err(reason) => {
                 share.metrics.dead_letter_failures.increment();
+                let now = queues.node.platform.clock.instant();
+                queues.failures.record_failed_write(share, &reason, now);
                 let gives_up = failures + 1 >= FAILURES_MAX && drops(queues, share);
                 let description = format!("Dead letters cannot be written: {reason}.");
                 if share.with(|state| state.dead_letter_failure.replace(description)).is_none()

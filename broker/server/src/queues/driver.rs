@@ -208,6 +208,7 @@ impl Driver {
     }
 
     fn report(&self, events: &WindowEvents) {
+        self.queues.failures.record(&self.share, events, self.queues.node.platform.clock.instant());
         let metrics = &self.share.metrics;
         let group = &self.share.key.group;
         let partition = &self.share.hosted.id;

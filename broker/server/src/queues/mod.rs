@@ -11,6 +11,7 @@ mod dead_letter_batch;
 pub(crate) mod dead_letters;
 mod delegating_principals;
 mod driver;
+mod failures;
 mod handovers;
 mod hints;
 mod loading;
@@ -34,6 +35,7 @@ use protocol::extension::Queue;
 use protocol::ids::LeaderEpoch;
 use tokio::sync::Notify;
 
+use self::failures::Failures;
 use self::hints::Hints;
 use self::partition::{Attachment, SharePartition};
 use self::sessions::{Session, Sessions};
@@ -61,6 +63,7 @@ pub struct Queues {
 
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) hints: Hints,
+    pub(crate) failures: Failures,
     share_partitions: Mutex<SharePartitions<Arc<SharePartition>>>,
     /// The share-partitions that have no task yet.
     new: Mutex<Vec<Arc<SharePartition>>>,
@@ -87,6 +90,7 @@ impl Queues {
             searches,
             sessions: Arc::default(),
             hints: Hints::default(),
+            failures: Failures::default(),
             share_partitions: Mutex::default(),
             new: Mutex::default(),
             created: Notify::new(),

@@ -33,6 +33,7 @@ impl Oversized {
     /// Sets a dead letter aside.
     pub(super) fn add(
         &mut self,
+        queues: &Queues,
         share: &SharePartition,
         offset: i64,
         reason: (Excess, SizeLimits),
@@ -43,7 +44,7 @@ impl Oversized {
         self.set_limits(Some(size_limits));
         self.by_offset.insert(offset, excess);
         self.check_at.get_or_insert_with(|| Instant::now() + CHECK_INTERVAL);
-        self.update_description(share);
+        self.update_description(queues, share);
     }
 
     /// Releases the dead letters that may fit now: all of them after a change of the limits, and
@@ -64,7 +65,7 @@ impl Oversized {
             share.metrics.dead_letter_failures.increment();
             self.check_at = Some(Instant::now() + CHECK_INTERVAL);
         }
-        self.update_description(share);
+        self.update_description(queues, share);
     }
 
     fn set_limits(&mut self, size_limits: Option<SizeLimits>) {
@@ -74,8 +75,17 @@ impl Oversized {
     }
 
     /// Names the largest dead letter, so that one change of the limit is enough.
-    fn update_description(&self, share: &SharePartition) {
+    fn update_description(&self, queues: &Queues, share: &SharePartition) {
         let largest = self.by_offset.iter().max_by_key(|(_, (bytes, _))| *bytes);
+        if let Some((offset, (bytes, (setting, limit)))) = largest {
+            let reason = format!(
+                "that of offset {offset} has {bytes} bytes, but the dead letter topic has {setting}={limit}"
+            );
+            let now = queues.node.platform.clock.instant();
+            queues.failures.record_failed_write(share, &reason, now);
+        } else {
+            queues.failures.end_failed_writes(share);
+        }
         let description = largest.map(|(offset, (bytes, (setting, limit)))| {
             let others = match self.by_offset.len() {
                 1 => String::new(),

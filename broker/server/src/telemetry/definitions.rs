@@ -403,10 +403,14 @@ observed! {
     GROUP_DELETED_UNREAD: Counter ["group", "topic"] = "sapwood_group_deleted_unread_records_total";
     /// The time since a group last had a member or committed an offset.
     GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
-    /// The problems that the health report finds in pipelines, without its notices. The subject is
-    /// a client, a topic or a group. It is empty for a kind without problems, and `(others)` beyond
-    /// the first ten. Only the live broker with the lowest id reports this metric.
-    PIPELINE_PROBLEMS: Gauge ["kind", "subject"] = "sapwood_pipeline_problems";
+    /// The problems that the health report finds in pipelines, without its notices. The severity is
+    /// `warning` or `error`. The subject is a client, a topic or a group, and `(others)` beyond the
+    /// first hundred of a kind and severity. Both are empty for a kind without problems. Only the
+    /// live broker with the lowest id reports this metric.
+    PIPELINE_PROBLEMS: Gauge ["kind", "severity", "subject"] = "sapwood_pipeline_problems";
+    /// The problems in pipelines that an operator has dismissed. The same broker reports this
+    /// metric.
+    PIPELINE_DISMISSED: Gauge [] = "sapwood_pipeline_dismissed_problems";
 
     /// The limit of a quota on this broker, in the quota's unit. Only the 500 quotas that are
     /// closest to their limits are reported.

@@ -29,6 +29,8 @@ pub(super) struct Finding {
     pub(super) advice: String,
     /// The path of the page with the details.
     pub(super) details: String,
+    /// The problems behind it that an operator can dismiss, each as its id and its subject.
+    pub(super) dismissible: Vec<(String, String)>,
 }
 
 /// The severity of a finding, from the worst.
@@ -118,6 +120,7 @@ fn isolation_finding(snapshot: &ClusterSnapshot) -> Option<Finding> {
         effects,
         advice: advice.into(),
         details: "/brokers".into(),
+        dismissible: Vec::new(),
     })
 }
 
@@ -265,7 +268,14 @@ impl<'a> Diagnosis<'a> {
     ) {
         let advice = advice.to_owned();
         let details = details.to_owned();
-        self.findings.push(Finding { severity, cause, effects, advice, details });
+        self.findings.push(Finding {
+            severity,
+            cause,
+            effects,
+            advice,
+            details,
+            dismissible: Vec::new(),
+        });
     }
 }
 

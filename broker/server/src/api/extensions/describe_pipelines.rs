@@ -1,5 +1,7 @@
 //! DescribePipelines: returns this broker's facts for the health report about pipelines.
 
+use client::health::retain_relevant_dismissals;
+
 use super::prelude::*;
 
 impl Handler for DescribePipelines {
@@ -18,6 +20,7 @@ impl Handler for DescribePipelines {
             if !from.permissions.may_see(Operation::ClusterAction, cluster, CLUSTER_NAME) {
                 let may_describe = |resource, name: &str| from.may_describe(resource, name);
                 pipelines.restrict(&from.client.principal, may_describe);
+                retain_relevant_dismissals(&mut pipelines);
             }
             pipelines
         })

@@ -7,6 +7,7 @@
 
 mod cluster;
 mod disks;
+mod dismiss;
 mod finding;
 mod machine;
 mod network;
@@ -24,6 +25,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::brokers::BrokerArgs;
+use crate::commands::cluster::snapshot::responsive_admin;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, OutputFormat, counted, terminal_width};
 use finding::{CheckStatus, Finding, PERMISSIONS};
@@ -35,6 +37,10 @@ pub struct Doctor {
     /// time
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
+    /// Instead of checking, dismiss a warning about a pipeline until it happens again: KIND:NAME,
+    /// such as silent_topic:logs, or KIND for all such warnings; can be repeated
+    #[arg(long, value_name = "WARNING", conflicts_with = "dir")]
+    dismiss: Vec<String>,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]
@@ -46,6 +52,10 @@ const COLUMNS: &[Column] =
 
 impl Doctor {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        if !self.dismiss.is_empty() {
+            let admin = responsive_admin(&self.brokers.cluster()?).await;
+            return Box::pin(dismiss::run(&admin, &self.dismiss, out)).await;
+        }
         let mut findings = machine::limits();
         if let Some(dir) = &self.dir {
             findings.extend(machine::disk(dir));

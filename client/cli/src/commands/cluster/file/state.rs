@@ -92,10 +92,11 @@ impl State {
     }
 }
 
-/// Returns whether tools set this key while they move replicas. Resetting it would disturb the
-/// move.
+/// Returns whether tools set this key for a while, to move replicas or to dismiss a finding.
+/// Resetting it would undo their work.
 pub(super) fn is_temporary(key: &str) -> bool {
     key.contains(".replication.throttled.")
         || key.starts_with("cluster.moves.")
+        || key == client::health::DISMISSALS_KEY
         || ["replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs"].contains(&key)
 }

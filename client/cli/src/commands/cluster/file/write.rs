@@ -64,10 +64,11 @@ fn topic((name, topic): (&TopicName, &Topic)) -> Option<Value> {
 fn config(resource: &Resource, values: &Values) -> Option<Value> {
     let mut config = Map::new();
     // Tools throttle single brokers. A throttle for all brokers was set by the operator and is
-    // exported, but a pause is always temporary.
+    // exported, but a pause and a dismissal are always temporary.
+    let always_temporary = ["cluster.moves.paused", client::health::DISMISSALS_KEY];
     let is_for_all = *resource == Resource::Broker(None);
     let is_permanent =
-        |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
+        |key: &str| !is_temporary(key) || (is_for_all && !always_temporary.contains(&key));
     for (key, value) in values.iter().filter(|(key, _)| is_permanent(key)) {
         match value {
             Some(text) => {
