@@ -7,6 +7,7 @@
 //! records, its other partitions are only fetched if they are known to have new records. Otherwise
 //! the fetch might wait at the broker and block the busy partitions.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -123,7 +124,7 @@ impl Fetcher {
         }
         for (leader, partitions) in wanted {
             if self.busy.insert(leader) {
-                self.fetch(leader, &partitions, &view);
+                self.fetch(leader, &partitions, positions, &view);
             }
         }
         leaderless
@@ -133,9 +134,10 @@ impl Fetcher {
         &mut self,
         leader: NodeId,
         partitions: &BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
+        positions: &Positions,
         view: &Arc<ClusterView>,
     ) {
-        let request = self.request(partitions, view);
+        let request = self.request(partitions, positions, view);
         let by_id =
             partitions.keys().all(|partition| view.topic_id(&partition.topic) != TopicId::ZERO);
         let limit = if by_id { i16::MAX } else { BY_NAME_MAX };
@@ -152,11 +154,19 @@ impl Fetcher {
     fn request(
         &self,
         partitions: &BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
+        positions: &Positions,
         view: &ClusterView,
     ) -> FetchRequest {
         let bytes = |bytes: usize| i32::try_from(bytes).unwrap_or(i32::MAX);
-        let mut topics: BTreeMap<&TopicName, Vec<FetchPartition>> = BTreeMap::new();
-        for (topic_partition, (offset, epoch)) in partitions {
+        // A broker fills its response in the order of the request (KIP-74). In a fixed order, the
+        // last partitions would wait until the first ones have no backlog.
+        let mut ordered = Vec::from_iter(partitions);
+        ordered.sort_by_cached_key(|(partition, _)| {
+            Reverse(positions.get(partition).map_or(0, |state| state.times_left_out))
+        });
+        let mut topics: Vec<(&TopicName, Vec<FetchPartition>)> = Vec::new();
+        let mut topic_indexes = BTreeMap::new();
+        for (topic_partition, (offset, epoch)) in ordered {
             let partition = FetchPartition::default()
                 .with_partition(topic_partition.partition.get())
                 .with_current_leader_epoch(epoch.get())
@@ -164,7 +174,12 @@ impl Fetcher {
                 .with_last_fetched_epoch(-1)
                 .with_log_start_offset(-1)
                 .with_partition_max_bytes(bytes(self.options.partition_bytes_max));
-            topics.entry(&topic_partition.topic).or_default().push(partition);
+            let topic = &topic_partition.topic;
+            let index = *topic_indexes.entry(topic).or_insert(topics.len());
+            if index == topics.len() {
+                topics.push((topic, Vec::new()));
+            }
+            topics[index].1.push(partition);
         }
         let topics = topics.into_iter().map(|(name, partitions)| {
             FetchTopic::default()
@@ -269,7 +284,11 @@ impl Fetcher {
             state.last_error.take_if(|_| !bytes.is_empty());
             let stable = data.last_stable_offset;
             let committed_only = self.options.isolation == Isolation::ReadCommitted && stable >= 0;
-            state.end = Some(Offset(if committed_only { stable } else { data.high_watermark }));
+            let end = Offset(if committed_only { stable } else { data.high_watermark });
+            state.end = Some(end);
+            let is_left_out = bytes.is_empty() && offset < end;
+            state.times_left_out =
+                if is_left_out { state.times_left_out.saturating_add(1) } else { 0 };
         }
         if bytes.is_empty() {
             return Ok(());
@@ -296,12 +315,14 @@ impl Fetcher {
         let mut paused = Vec::new();
         while records.len() < self.options.poll_records_max {
             let Some(mut fetched) = self.completed.pop_front() else { break };
+            // Records that a seek has made obsolete are dropped even if their partition is paused,
+            // since they keep their whole response in memory.
+            if positions.offset(&fetched.partition) != Some(fetched.next) {
+                continue;
+            }
             let state = positions.get(&fetched.partition);
             if state.is_some_and(|state| state.paused) {
                 paused.push(fetched);
-                continue;
-            }
-            if positions.offset(&fetched.partition) != Some(fetched.next) {
                 continue;
             }
             let drained = self.drain_fetch(&mut fetched, &mut records);

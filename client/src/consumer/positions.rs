@@ -44,6 +44,8 @@ pub(super) struct PartitionState {
     pub(super) out_of_range_since: Option<Instant>,
     /// The last temporary failure of a fetch since records have arrived.
     pub(super) last_error: Option<Error>,
+    /// The number of consecutive responses that had no space left for its records.
+    pub(super) times_left_out: u32,
 }
 
 /// All assigned partitions.
@@ -63,6 +65,7 @@ impl Positions {
             validated: LeaderEpoch::NONE,
             out_of_range_since: None,
             last_error: None,
+            times_left_out: 0,
         };
         self.states.entry(partition).or_insert(state);
     }
