@@ -152,6 +152,20 @@ impl Error {
         }
     }
 
+    /// Returns whether a commit has failed because the group is rebalancing, or has removed the
+    /// member.
+    pub fn ends_generation(&self) -> bool {
+        matches!(
+            self.code(),
+            Some(
+                ErrorCode::IllegalGeneration
+                    | ErrorCode::UnknownMemberId
+                    | ErrorCode::RebalanceInProgress
+                    | ErrorCode::FencedInstanceId
+            )
+        )
+    }
+
     /// Returns whether the error indicates that the cached metadata (leaders, coordinators, topic
     /// ids) is stale.
     pub fn wants_metadata(&self) -> bool {

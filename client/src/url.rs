@@ -116,7 +116,8 @@ async fn fetch(url: &reqwest::Url, form: Option<Form<'_>>) -> io::Result<Bytes> 
     }
 }
 
-fn is_loopback(url: &reqwest::Url) -> bool {
+/// Returns whether the URL names this machine, which is reached without a proxy.
+pub fn is_loopback(url: &reqwest::Url) -> bool {
     matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
 }
 
@@ -154,19 +155,29 @@ pub fn plain_client() -> ClientBuilder {
 
 /// Sends a request, and returns the response. Both its size and the time to wait are limited.
 pub async fn exchange(request: RequestBuilder) -> io::Result<(StatusCode, Bytes)> {
+    exchange_within(request, TIMEOUT, BYTES_MAX).await
+}
+
+/// Like [`exchange`], with these limits for the time and for the size of the response's body.
+pub async fn exchange_within(
+    request: RequestBuilder,
+    timeout: Duration,
+    bytes_max: usize,
+) -> io::Result<(StatusCode, Bytes)> {
     let response = async {
         let mut response = request.send().await.map_err(with_cause)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(with_cause)? {
-            if body.len() + chunk.len() > BYTES_MAX {
-                return Err(io::Error::other(format!("the response exceeds {BYTES_MAX} bytes")));
+            if body.len() + chunk.len() > bytes_max {
+                return Err(io::Error::other(format!("the response exceeds {bytes_max} bytes")));
             }
             body.extend_from_slice(&chunk);
         }
         Ok((response.status(), body.into()))
     };
-    let timed_out = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
-    tokio::time::timeout(TIMEOUT, response).await.map_err(|_| timed_out())?
+    let timed_out =
+        || io::Error::new(io::ErrorKind::TimedOut, format!("no response within {timeout:?}"));
+    tokio::time::timeout(timeout, response).await.map_err(|_| timed_out())?
 }
 
 /// Adds the root cause to an error, because reqwest's own message is only "error sending request".

@@ -76,7 +76,7 @@ impl ClusterView {
     }
 
     /// Returns the id of a topic, or [`TopicId::ZERO`] if it is unknown.
-    pub(crate) fn topic_id(&self, topic: &TopicName) -> TopicId {
+    pub fn topic_id(&self, topic: &TopicName) -> TopicId {
         self.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
     }
 

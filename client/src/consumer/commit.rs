@@ -26,7 +26,7 @@ impl Consumer {
     /// Records may then be delivered again.
     #[boxed]
     pub async fn commit(&mut self) -> Result<(), Error> {
-        self.commit_offsets(&self.positions.to_commit()).await
+        self.commit_offsets(&self.positions()).await
     }
 
     /// Commits these offsets. Each is the offset of the next record to read.
@@ -96,7 +96,7 @@ impl Consumer {
             self.handle_while_closing(event);
         }
         match self.commit().await {
-            Err(error) if is_generation_over(&error) => {
+            Err(error) if error.ends_generation() => {
                 tracing::info!(%error, "the last offsets were not committed; records may be read again");
                 Ok(())
             }
@@ -134,19 +134,6 @@ pub(super) async fn committed(
             offsets::fetch_some(&connection, group, partitions.iter(), isolation).await
         })
         .await
-}
-
-/// Returns whether the group is rebalancing, or has removed this member.
-fn is_generation_over(error: &Error) -> bool {
-    matches!(
-        error.code(),
-        Some(
-            ErrorCode::IllegalGeneration
-                | ErrorCode::UnknownMemberId
-                | ErrorCode::RebalanceInProgress
-                | ErrorCode::FencedInstanceId
-        )
-    )
 }
 
 /// Returns an ordinary connection to the coordinator. On the [`ConnectionType::Group`] connection,

@@ -40,7 +40,7 @@ use tokio::time::Instant;
 use crate::boxed;
 use crate::cluster::Cluster;
 use crate::error::Error;
-use crate::offsets::OffsetAt;
+use crate::offsets::{Committed, OffsetAt};
 use fetch::Fetcher;
 use group::{Event, Identity, Membership};
 use pending_request::{PendingRequest, PendingRequests};
@@ -223,6 +223,11 @@ impl Consumer {
     /// Returns the offset of the next record to read, if known.
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
         self.positions.offset(partition)
+    }
+
+    /// Returns all known positions, in the form that [`Consumer::commit_offsets`] takes.
+    pub fn positions(&self) -> Committed {
+        self.positions.to_commit()
     }
 
     /// Returns the end of the partition as of the last fetch: the high watermark, or the last

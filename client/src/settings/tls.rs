@@ -51,18 +51,24 @@ impl Settings {
         Ok(())
     }
 
+    /// Returns the options that the `ssl.*` keys describe. Fails if a certificate or key is not
+    /// readable.
+    pub fn tls_options(&self) -> Result<TlsOptions, InvalidSetting> {
+        let algorithm = self.get("ssl.endpoint.identification.algorithm");
+        Ok(TlsOptions {
+            trusted: self.trusted()?,
+            identity: self.identity()?,
+            checks_host: !algorithm.is_some_and(|name| name.is_empty() || name == "none"),
+        })
+    }
+
     /// Uses TLS for connections, if the security protocol asks for it.
     pub(super) fn secure(&self, options: &mut ClusterOptions) -> Result<(), InvalidSetting> {
         let protocol = self.get("security.protocol").unwrap_or_default().to_ascii_uppercase();
         if !["SSL", "SASL_SSL"].contains(&protocol.as_str()) {
             return Ok(());
         }
-        let algorithm = self.get("ssl.endpoint.identification.algorithm");
-        let tls = TlsOptions {
-            trusted: self.trusted()?,
-            identity: self.identity()?,
-            checks_host: !algorithm.is_some_and(|name| name.is_empty() || name == "none"),
-        };
+        let tls = self.tls_options()?;
         let tcp = Arc::clone(&options.platform.connector);
         let refused = |error: rustls::Error| InvalidSetting::File {
             path: "the certificates".into(),

@@ -7,7 +7,7 @@ mod delete_offsets;
 mod describe;
 mod lag;
 mod list;
-mod plan;
+pub(super) mod plan;
 mod progress;
 mod queues;
 mod seek;

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 
 /// The new position.
 #[derive(Debug)]
-pub(super) enum Target {
+pub(in crate::commands) enum Target {
     /// The same position in every partition.
     To(OffsetArg),
     /// This many records forward from the current offset, or backward if negative.
@@ -23,19 +23,19 @@ pub(super) enum Target {
 
 /// The new offset for a partition.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Move {
-    pub(super) partition: TopicPartition,
+pub(in crate::commands) struct Move {
+    pub(in crate::commands) partition: TopicPartition,
     /// The current offset, if there is one.
     pub(super) from: Option<Offset>,
     /// The new offset.
-    pub(super) to: Offset,
+    pub(in crate::commands) to: Offset,
     /// The reason why the new offset differs from the requested one, if it does.
     pub(super) note: Option<&'static str>,
 }
 
 /// Computes the new offset of each partition. An out-of-range offset is clamped to the partition's
 /// start or end, with a note that says so.
-pub(super) async fn plan(
+pub(in crate::commands) async fn plan(
     admin: &Admin,
     wanted: &[TopicPartition],
     prior: &GroupOffsets,

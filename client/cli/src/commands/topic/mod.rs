@@ -14,6 +14,7 @@ mod describe;
 mod dump;
 mod elect;
 pub(crate) mod facts;
+mod index;
 mod list;
 mod load;
 mod offsets;
@@ -70,6 +71,8 @@ pub enum Topic {
     /// Read records and print them
     #[command(visible_alias = "tail")]
     Consume(consume::Consume),
+    /// Copy records to Elasticsearch or OpenSearch, and commit only those that it has stored
+    Index(index::Index),
     /// Write the records of a topic to a file, with every byte of their keys, values and headers
     Dump(dump::Dump),
     /// Append the records of a dump to a topic, with their partitions and timestamps
@@ -102,6 +105,7 @@ impl Topic {
             Self::Purge(purge) => purge.run(out).await,
             Self::Produce(produce) => produce.run(out).await,
             Self::Consume(consume) => consume.run(out).await,
+            Self::Index(index) => Box::pin(index.run()).await,
             Self::Dump(dump) => dump.run(out).await,
             Self::Load(load) => load.run(out).await,
             Self::Trim(trim) => trim.run(out).await,

@@ -1,0 +1,101 @@
+//! A batch: the records that are written to the engine together.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use client::consumer::Record;
+use protocol::ids::TopicPartition;
+use tokio::time::Instant;
+
+use super::document::{TopicEncoder, as_text};
+
+/// The size at which a batch is full. The last poll may exceed it, and usually still fits into the
+/// same request.
+const FULL_BYTES: usize = 4 << 20;
+/// The number of records at which a batch is full. It limits the memory of tiny records, and the
+/// size of the response.
+const FULL_RECORDS: usize = 10_000;
+
+/// The records of consecutive polls.
+#[derive(Debug)]
+pub(super) struct Batch {
+    /// The lines of all documents.
+    pub(super) body: Vec<u8>,
+    pub(super) documents: Vec<Document>,
+    /// The records that cannot become documents.
+    pub(super) rejections: Vec<Rejection>,
+    /// The partitions of the documents and the rejections.
+    pub(super) partitions: BTreeSet<TopicPartition>,
+    pub(super) opened_at: Instant,
+    /// The size of the records that were read, including those that the filters have left out. A
+    /// record is a slice of a fetch response, and so keeps its neighbours in memory.
+    read_bytes: usize,
+}
+
+/// A record, and the place of its lines in [`Batch::body`].
+#[derive(Debug)]
+pub(super) struct Document {
+    pub(super) record: Record,
+    pub(super) lines: Range<usize>,
+}
+
+/// A record that no retry would get into the index.
+#[derive(Debug)]
+pub(super) struct Rejection {
+    pub(super) record: Record,
+    pub(super) reason: String,
+}
+
+impl Batch {
+    pub(super) fn new() -> Self {
+        Self {
+            body: Vec::new(),
+            documents: Vec::new(),
+            rejections: Vec::new(),
+            partitions: BTreeSet::new(),
+            opened_at: Instant::now(),
+            read_bytes: 0,
+        }
+    }
+
+    /// Counts a record that was read, whether or not it is added.
+    pub(super) fn count_read(&mut self, record: &Record) {
+        let len = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
+        self.read_bytes += len(record.key.as_deref()) + len(record.value.as_deref());
+        for header in &record.headers {
+            self.read_bytes +=
+                size_of_val(header) + header.key.len() + len(header.value.as_deref());
+        }
+    }
+
+    /// Adds a record. `decoded` replaces its value, if that has a schema.
+    pub(super) fn add(&mut self, record: Record, decoded: Option<&[u8]>, encoder: &TopicEncoder) {
+        let value = decoded.or(record.value.as_deref()).unwrap_or_default();
+        let text = match as_text(value) {
+            Ok(text) => text,
+            Err(reason) => return self.reject(record, reason),
+        };
+        let start = self.body.len();
+        encoder.encode(&record, text, &mut self.body);
+        // Records arrive in runs of one partition, so this rarely searches the set.
+        if self.documents.last().is_none_or(|last| last.record.partition != record.partition) {
+            self.partitions.insert(record.partition.clone());
+        }
+        self.documents.push(Document { record, lines: start..self.body.len() });
+    }
+
+    /// Adds a record that cannot become a document.
+    pub(super) fn reject(&mut self, record: Record, reason: String) {
+        self.partitions.insert(record.partition.clone());
+        self.rejections.push(Rejection { record, reason });
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.partitions.is_empty()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.body.len().max(self.read_bytes) >= FULL_BYTES
+            || self.documents.len() + self.rejections.len() >= FULL_RECORDS
+    }
+}
