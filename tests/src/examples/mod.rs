@@ -16,5 +16,5 @@
 mod page;
 mod run;
 
-pub use page::{Example, Handling, page, pages};
+pub use page::{Example, Handling, page, pages, step};
 pub use run::Runner;

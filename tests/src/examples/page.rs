@@ -77,6 +77,16 @@ pub fn page(path: &Path) -> Result<Vec<Example>> {
     Ok(examples)
 }
 
+/// Returns the example that a `step:` comment has given this name.
+///
+/// # Panics
+/// If there is none.
+pub fn step<'a>(examples: &'a [Example], name: &str) -> &'a Example {
+    let wanted = Handling::Step(name.to_owned());
+    let found = examples.iter().find(|example| example.handling == wanted);
+    found.unwrap_or_else(|| panic!("the page has no step {name}"))
+}
+
 fn comment(line: &str) -> Option<&str> {
     line.trim().strip_prefix("<!--")?.strip_suffix("-->").map(str::trim)
 }

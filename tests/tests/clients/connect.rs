@@ -1,11 +1,13 @@
-//! Kafka Connect with an exactly-once source: workers are killed and frozen, brokers are killed,
-//! and every line is written exactly once.
+//! Kafka Connect with the documented sink, and with an exactly-once source: workers are killed and
+//! frozen, brokers are killed, and every line is written exactly once.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use sapwood_tests::examples::{page, step};
+use sapwood_tests::fixtures::pipeline::Pipeline;
 use sapwood_tests::peers::{Connect, Worker};
 use sapwood_tests::process::{Cluster, committed_numbers, run_sapwood, signal, wait};
 use serde_json::Value;
@@ -111,4 +113,34 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
     };
     wait::until("all lines to be written", LIMIT, has_all_lines).expect("in time");
     assert!(committed().into_iter().eq(0..all), "a line is missing or duplicated");
+}
+
+#[test]
+#[ignore = "soak tier"]
+fn the_documented_sink_copies_a_topic_and_commits() {
+    let broker = Pipeline::start();
+    let lines = "one\ntwo\nthree\n";
+    broker.run("topic create apache_logs");
+    assert_eq!(broker.produce("apache_logs", lines.as_bytes()).code, Some(0));
+    let examples = page(Path::new("docs/clients/connect.md")).expect("the page");
+    let bootstrap = broker.0.address().to_string();
+    let settings = step(&examples, "worker").text.replace("localhost:9092", &bootstrap);
+    let mut settings = Vec::from_iter(settings.lines());
+    // The connector is on the class path. The default interval between commits is a minute.
+    settings.retain(|line| !line.starts_with("plugin.path="));
+    settings.push("offset.flush.interval.ms=1000");
+    let dir = tempfile::tempdir().expect("a directory");
+    let connect = Connect::new().expect("Connect");
+    let worker = connect.worker("sink", dir.path(), &settings).expect("a worker");
+
+    let sink = step(&examples, "sink").text.replace("/var/log", &dir.path().display().to_string());
+    worker.configure("archive", &sink).expect("a connector");
+    let has_committed = || {
+        let group = run_sapwood(&bootstrap, "group describe connect-archive -o json");
+        let group: Value = serde_json::from_str(&group.ok()?).ok()?;
+        (group[0]["partitions"][0]["committed_offset"] == 3).then_some(())
+    };
+    let committed = wait::until_slowly("a commit", LIMIT, has_committed);
+    assert!(committed.is_ok(), "{}", worker.child.output_tail());
+    assert_eq!(fs::read_to_string(dir.path().join("archive.log")).expect("the file"), lines);
 }

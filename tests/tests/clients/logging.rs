@@ -1,8 +1,9 @@
 //! Programs that ship logs, or that monitor consumers.
 
-use sapwood_tests::examples::page;
+use sapwood_tests::examples::{page, step};
+use sapwood_tests::fixtures::pipeline::Pipeline;
 use sapwood_tests::peers::debian::Root;
-use sapwood_tests::peers::{Broker, maven};
+use sapwood_tests::peers::{Broker, collectd, maven, rsyslog, stored_codecs};
 use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, run_checked, run_sapwood, wait};
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,41 +14,33 @@ use std::process::Command;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(90);
-
-fn rsyslog() -> Root {
-    let packages =
-        ["rsyslog", "rsyslog-kafka", "libestr0", "libfastjson4", "liblognorm5", "librdkafka1"];
-    Root::unpacked("rsyslog", &packages).expect("rsyslog unpacks")
-}
-
-/// Starts a separate rsyslogd with `config`. The machine's own logging is not affected.
-fn start(root: &Root, dir: &Path, name: &str, config: &str) -> Child {
-    let file = dir.join(format!("{name}.conf"));
-    let full_config = format!("global(workDirectory=\"{}\")\n{config}", dir.display());
-    fs::write(&file, full_config).expect("write the configuration");
-    let modules =
-        root.path("usr/lib").join(format!("{}-linux-gnu/rsyslog", std::env::consts::ARCH));
-    let mut command = root.command("usr/sbin/rsyslogd");
-    command.args(["-n", "-i"]).arg(dir.join(format!("{name}.pid"))).arg("-f").arg(&file);
-    command.arg("-M").arg(modules);
-    Child::start(name, &mut command, &dir.join(format!("{name}.log"))).expect("rsyslogd starts")
-}
+/// The number of the codec in a batch.
+const ZSTD: u8 = 4;
 
 fn lines_of(path: &Path) -> BTreeSet<String> {
     fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
-/// Returns the two configurations of `docs/clients/log-shippers.md`, for files in `dir` and this
-/// broker.
-fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
+#[test]
+fn collectd_configured_as_documented_writes_json_with_zstd() {
+    let broker = Pipeline::start();
+    let bootstrap = broker.0.address().to_string();
     let examples = page(Path::new("docs/clients/log-shippers.md")).expect("the page");
-    let local = format!("{}/", dir.display());
-    let configs = examples.iter().filter(|example| example.language == "rsyslog").map(|example| {
-        let text = example.text.replace("localhost:9092", bootstrap);
-        let dirs = ["/var/log/apache2/", "/var/spool/rsyslog/", "/var/log/"];
-        dirs.iter().fold(text, |text, dir| text.replace(dir, &local))
+    let config = step(&examples, "collectd").text.replace("localhost:9092", &bootstrap);
+    broker.run("topic create collectd");
+    let dir = tempfile::tempdir().expect("a directory");
+    let collectd = collectd::start(dir.path(), &config).expect("collectd starts");
+
+    let record = wait::until_slowly("a record", LIMIT, || {
+        broker.run("topic consume collectd -o start -e -q").lines().next().map(str::to_owned)
     });
-    configs.collect::<Vec<_>>().try_into().expect("one to write and one to read")
+    let record = record.unwrap_or_else(|late| panic!("{late}: {}", collectd.output_tail()));
+    let value: serde_json::Value = serde_json::from_str(&record).expect("JSON");
+    assert_eq!(value[0]["plugin"], "load", "{record}");
+    // librdkafka does not compress a batch that would grow, so not every batch has the codec.
+    let log_dir = broker.0.properties().log_dir();
+    let has_zstd = || stored_codecs(&log_dir, "collectd").contains(&ZSTD).then_some(());
+    wait::until_slowly("a compressed batch", LIMIT, has_zstd).expect("in time");
 }
 
 /// Without `action.resumeRetryCount`, rsyslog discarded all lines for 30 seconds after it had
@@ -59,12 +52,10 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     // As in the documented configuration, rsyslog knows the address of only one broker.
     let bootstrap = cluster.brokers[0].address().to_string();
     run_sapwood(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
-    let root = rsyslog();
     let dir = tempfile::tempdir().expect("a directory");
     let mut input = fs::File::create(dir.path().join("access.log")).expect("the access log");
-    let [shipper, reader] = documented(dir.path(), &bootstrap);
-    let ship = start(&root, dir.path(), "ship", &shipper);
-    let read = start(&root, dir.path(), "read", &reader);
+    let ship = rsyslog::ship(dir.path(), &bootstrap).expect("rsyslog starts");
+    let read = rsyslog::read(dir.path(), &bootstrap).expect("rsyslog starts");
     let mut sent = BTreeSet::new();
     // Writes a line every few milliseconds, so that rsyslog is busy when it notices that a broker
     // is gone.

@@ -11,6 +11,7 @@ mod docs;
 mod flink;
 mod go;
 mod group_protocols;
+mod indexer;
 mod java;
 mod kafka_scripts;
 mod kafka_tools;

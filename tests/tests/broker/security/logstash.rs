@@ -28,15 +28,18 @@ fn kafka_blocks(example: &Example) -> Vec<Options> {
     blocks.map(|block| block[1].lines().filter_map(option).collect()).collect()
 }
 
-/// Without the codec, an output writes only the time, the host and the message.
+/// Without the codec, an output writes only the time, the host and the message. With automatic
+/// commits, an input can commit events that are not in Logstash's queue yet.
 #[test]
-fn every_recipe_keeps_all_fields_and_waits_for_the_disk() {
+fn every_recipe_keeps_all_fields_waits_for_the_disk_and_commits_explicitly() {
     let blocks = Vec::from_iter(examples().iter().flat_map(kafka_blocks));
     assert!(blocks.len() >= 4, "{blocks:?}");
     for block in blocks {
         assert_eq!(block.get("codec").map(String::as_str), Some("json"), "{block:?}");
         let is_output = block.contains_key("topic_id");
         assert_eq!(block.get("acks").is_some_and(|acks| acks == "all"), is_output, "{block:?}");
+        let commits_explicitly = block.get("enable_auto_commit").is_some_and(|on| on == "false");
+        assert_eq!(commits_explicitly, !is_output, "{block:?}");
     }
 }
 
