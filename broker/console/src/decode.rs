@@ -7,14 +7,16 @@ use client::consumer::Record;
 use client::coordinator_topics::CoordinatorTopic;
 use client::filter;
 use http_server::Allowance;
+use protocol::ids::{TimestampMs, TopicName};
 use schemas::{Decoded, Schema, SchemaId};
 use serde_json::Value;
 use tokio::time::Instant;
 
+use super::log_event::{LogEvent, without_syslog_escapes};
 use super::query::ClusterQuery;
 use super::schema_cache::TOO_SLOW;
 use super::search::{self, Level, PAGE_WORKERS};
-use super::text::{as_text, hex_dump, indent, indented, readable, time, truncate};
+use super::text::{as_text, hex_dump, indent, indented, readable, truncate};
 
 /// The maximum number of characters of a key or value that are shown in a list of records.
 pub(crate) const LISTED_CHARS: usize = 2000;
@@ -23,7 +25,7 @@ const HEADERS_MAX: usize = 100;
 /// The maximum number of elements of an array that are shown in a column.
 const ELEMENTS_MAX: usize = 100;
 /// The number of copies of a record that decoding may make.
-const COPIES: usize = 3;
+const COPIES: usize = 4;
 /// The time for which the values of one page are decoded.
 const DECODE_TIME: Duration = Duration::from_secs(1);
 /// The time for which a page waits for the schemas of its records.
@@ -63,9 +65,10 @@ pub(crate) struct Decoder {
 /// A record, formatted for display.
 #[derive(Clone, Debug)]
 pub(crate) struct DisplayRecord {
+    pub(crate) topic: TopicName,
     pub(crate) partition: i32,
     pub(crate) offset: i64,
-    pub(crate) time: String,
+    pub(crate) time: TimestampMs,
     pub(crate) key: Option<String>,
     pub(crate) value: Option<String>,
     /// The format in which the value is shown, or the reason why it is not in the chosen one.
@@ -76,6 +79,8 @@ pub(crate) struct DisplayRecord {
     /// The number of headers, including those that are not shown.
     pub(crate) header_count: usize,
     pub(crate) level: Level,
+    /// The message and stack traces, if the value is a log event in its automatic format.
+    pub(crate) event: Option<LogEvent>,
     /// The cell for each of the decoder's columns.
     pub(crate) columns: Vec<Cell>,
     /// The size of the key, value and headers.
@@ -145,10 +150,19 @@ impl Decoder {
         let headers =
             headers.map(|header| (short(&header.key), header.value.as_deref().map(short)));
         let key = plain.key.as_deref().map(|key| readable(key, self.chars_max));
-        let (key, value, format_label) = match self.of_coordinator(record) {
+        let (key, mut value, format_label) = match self.of_coordinator(record) {
             Some((key, value)) => (Some(key), value, None),
             None => (key, value, format_label),
         };
+        let has_fields = is_registered || format_label.as_deref() == Some(JSON);
+        let mut event = None;
+        if has_fields
+            && matches!(self.format, Format::Auto)
+            && let Some((texts, shortened)) = LogEvent::read(plain, self.chars_max)
+        {
+            event = Some(texts);
+            value = Some(indent(&shortened, self.chars_max));
+        }
         let column = |name: &String| {
             let texts = if Instant::now() > deadline {
                 Vec::new()
@@ -164,16 +178,18 @@ impl Decoder {
         };
         DisplayRecord {
             columns: self.columns.iter().map(column).collect(),
+            topic: record.partition.topic.clone(),
             partition: record.partition.partition.get(),
             offset: record.offset.get(),
-            time: time(record.timestamp),
+            time: record.timestamp,
             key: key.map(|key| truncate(&key, self.chars_max)),
             value: value.map(|value| truncate(&value, self.chars_max)),
-            has_fields: is_registered || format_label.as_deref() == Some(JSON),
+            has_fields,
             format_label: format_label.unwrap_or_default(),
             headers: headers.collect(),
             header_count: record.headers.len(),
             level: Level::of(plain.value.as_deref()),
+            event,
             bytes: search::size(record),
         }
     }
@@ -209,7 +225,7 @@ impl Decoder {
             Format::Auto if schemas::is_container(data) => avro(None),
             Format::Auto => Ok(match (indented(data, chars), as_text(data)) {
                 (Ok(json), _) => (json, JSON.into()),
-                (_, Some(text)) => (truncate(text, chars), "text".into()),
+                (_, Some(text)) => (truncate(&without_syslog_escapes(text), chars), "text".into()),
                 (_, None) => (readable(data, chars), "binary".into()),
             }),
             Format::Text => {

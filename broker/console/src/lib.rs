@@ -20,6 +20,7 @@ mod health;
 mod history;
 mod lag;
 mod lag_history;
+mod log_event;
 mod metrics;
 mod observe;
 mod observer;

@@ -28,6 +28,8 @@ use super::schema_cache::SchemaCache;
 const PAGE_TIME: Duration = Duration::from_secs(3);
 /// The time limit for one step of a page, so that a slow step leaves time for the others.
 const STEP_TIME: Duration = Duration::from_millis(1500);
+/// The time limit for each step with which a stream or a download finds its offsets.
+const STREAM_STEP_TIME: Duration = Duration::from_secs(30);
 /// The time within which a broker must answer in order to be asked anything else.
 const PROBE_TIME: Duration = Duration::from_secs(1);
 /// The end of the note about a broker that does not answer.
@@ -50,7 +52,9 @@ pub(crate) struct ClusterQuery {
     pub(crate) now: TimestampMs,
     pub(crate) schemas: SchemaCache,
     image: Arc<Image>,
-    deadline: Instant,
+    /// The end of all steps, unless the query belongs to a stream.
+    deadline: Option<Instant>,
+    step_time: Duration,
     notes: Mutex<Vec<String>>,
     /// True if notes and errors must not tell which brokers exist or have a problem.
     is_redacted: bool,
@@ -65,7 +69,8 @@ impl ClusterQuery {
             now: broker.wall_time(),
             schemas: SchemaCache::new(Registry::of_cluster(cluster.clone())),
             image: broker.image(),
-            deadline: Instant::now() + PAGE_TIME,
+            deadline: Some(Instant::now() + PAGE_TIME),
+            step_time: STEP_TIME,
             notes: Mutex::default(),
             is_redacted: false,
         };
@@ -92,6 +97,12 @@ impl ClusterQuery {
         Self { notes: Mutex::default(), is_redacted: true, ..self }
     }
 
+    /// Returns a query whose steps may wait for the object store. A stream that gave up on finding
+    /// its time range would read the whole log instead.
+    pub(crate) fn for_stream(self) -> Self {
+        Self { deadline: None, step_time: STREAM_STEP_TIME, ..self }
+    }
+
     pub(crate) fn cluster(&self) -> &Cluster {
         self.admin.cluster()
     }
@@ -103,7 +114,8 @@ impl ClusterQuery {
 
     /// Returns the time at which a step that begins now must end.
     pub(crate) fn step_deadline(&self) -> Instant {
-        self.deadline.min(Instant::now() + STEP_TIME)
+        let end = Instant::now() + self.step_time;
+        self.deadline.map_or(end, |deadline| deadline.min(end))
     }
 
     /// Runs one step within its time limit.
@@ -114,10 +126,10 @@ impl ClusterQuery {
         let answer = timeout_at(self.step_deadline(), Box::pin(step)).await;
         match answer {
             Ok(Err(error)) if self.is_redacted && error.kind() == Kind::Unreachable => {
-                Err(timed_out(STEP_TIME))
+                Err(timed_out(self.step_time))
             }
             Ok(answer) => answer,
-            Err(_) => Err(timed_out(STEP_TIME)),
+            Err(_) => Err(timed_out(self.step_time)),
         }
     }
 

@@ -1,8 +1,7 @@
-//! Formats bytes, JSON and times as text of a limited length.
+//! Formats bytes and JSON as text of a limited length.
 
 use std::fmt::Write;
 
-use protocol::ids::TimestampMs;
 use serde::de::IgnoredAny;
 
 pub(crate) fn as_text(data: &[u8]) -> Option<&str> {
@@ -82,14 +81,6 @@ pub(crate) fn indent(json: &str, chars_max: usize) -> String {
     text
 }
 
-/// Formats a time in UTC, to the millisecond.
-pub(crate) fn time(at: TimestampMs) -> String {
-    match jiff::Timestamp::from_millisecond(at.get()) {
-        Ok(time) if at.get() >= 0 => time.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string(),
-        _ => "no time".to_owned(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -107,11 +98,5 @@ mod tests {
         let json = r#"{"a" :[1e400, {}],"a":"\\\"{, "}"#;
         let indented = "{\n  \"a\": [\n    1e400,\n    {}\n  ],\n  \"a\": \"\\\\\\\"{, \"\n}";
         assert_eq!(indent(json, 100), indented);
-    }
-
-    #[test]
-    fn a_time_is_in_utc() {
-        assert_eq!(time(TimestampMs(1_700_000_000_123)), "2023-11-14 22:13:20.123");
-        assert_eq!(time(TimestampMs(-1)), "no time");
     }
 }

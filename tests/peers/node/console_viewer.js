@@ -55,6 +55,40 @@ async function aClickFilters(page) {
   assert.equal(await page.inputValue("[name=where]"), "host.name=web-3 http.response.status_code!=200");
 }
 
+async function aTopValueFilters(page) {
+  await page.goto(`${address}/topics/events/records?where=log.level%3Derror`);
+  await click(page, "host.name");
+  const menu = page.getByRole("dialog");
+  await menu.getByText("In all matches (30)").waitFor();
+  await look(page, "values");
+  await menu.getByRole("button", { name: "web-3", exact: true }).click();
+  await counted(page, /^5 matches/);
+}
+
+// The browser is in New York, whose clocks go back on 1 November 2026.
+async function timesAreLocalAndAddressesHaveOffsets(page) {
+  const parameter = (name) => new URL(page.url()).searchParams.get(name);
+  await page.goto(`${address}/topics/events/records`);
+  assert.equal(await page.locator("th").first().innerText(), "Time (America/New_York)");
+  const time = rowsOf(page).first().locator("time");
+  const local = new Date(await time.getAttribute("datetime")).toLocaleString("sv", { timeZone: "America/New_York" });
+  assert.equal((await time.innerText()).slice(0, -4), local);
+
+  // This is the second 01:30 of that night.
+  await page.goto(`${address}/topics/events/records?to=2026-11-01T06:30`);
+  await page.getByText(/Before 2026-11-01 01:30:00\sEST/).click();
+  assert.equal(await page.inputValue("[name=to]"), "2026-11-01T01:30:00");
+  await page.fill("[name=from]", "2026-07-01 09:00");
+  await Promise.all([page.waitForURL(/from=/), click(page, "Apply")]);
+  assert.deepEqual(["from", "to"].map(parameter), ["2026-07-01T09:00:00-04:00", "2026-11-01T01:30:00-05:00"]);
+
+  await page.goto(`${address}/groups/readers/reset`);
+  await page.getByLabel("Time (America/New_York)").fill("2026-01-31T09:00");
+  await Promise.all([page.waitForURL(/time=/), click(page, "Preview")]);
+  assert.equal(parameter("time"), "2026-01-31T09:00:00-05:00");
+  assert.equal(await page.inputValue("[name=time]"), "2026-01-31T09:00");
+}
+
 async function aBarZooms(page) {
   await page.goto(`${address}/topics/events/records`);
   await counted(page, /^300 matches/);
@@ -85,7 +119,7 @@ async function aLongSearchStreamsAndCanBeCancelled(page) {
 }
 
 async function liveRowsAreSortedByTime(page) {
-  const row = (second) => `<tr><td>2026-01-31 14:30:${second}</td></tr>`;
+  const row = (second) => `<tr><td><time datetime="2026-01-31T14:30:${second}Z">14:30:${second}</time></td></tr>`;
   const update = (seconds) => `data: ${JSON.stringify({ rows: seconds.map(row).join(""), skipped: 0, notes: [] })}\n\n`;
   // The last record is far too late to be sorted in.
   const body = [["10.100", "10.500"], ["10.900", "10.300"], ["01.000"]].map(update).join("");
@@ -99,12 +133,13 @@ async function liveRowsAreSortedByTime(page) {
 async function main() {
   const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--no-sandbox", "--disable-gpu"] });
   try {
-    const page = await (await browser.newContext({ viewport: LAPTOP })).newPage();
+    const page = await (await browser.newContext({ viewport: LAPTOP, timezoneId: "America/New_York", locale: "en-US" })).newPage();
     const errors = [];
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => errors.push(String(error)));
     page.on("console", (message) => message.type() === "error" && errors.push(message.text()));
-    for (const step of [twentyEventsFit, aClickFilters, aBarZooms, aLongSearchStreamsAndCanBeCancelled, liveRowsAreSortedByTime]) await step(page);
+    for (const step of [twentyEventsFit, aClickFilters, aTopValueFilters, timesAreLocalAndAddressesHaveOffsets]) await step(page);
+    for (const step of [aBarZooms, aLongSearchStreamsAndCanBeCancelled, liveRowsAreSortedByTime]) await step(page);
     assert.deepEqual(errors, []);
   } finally {
     await browser.close();

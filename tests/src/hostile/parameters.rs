@@ -70,6 +70,7 @@ pub(super) fn value(route: &Route, name: &str, limit: usize) -> Option<String> {
         "version" | "against" => "1".to_owned(),
         "format" => "text".to_owned(),
         "q" | "name" => "t".to_owned(),
+        "topics" => list(count.min(10), ",", |at| format!("t{at}")),
         "topic" => "t0".to_owned(),
         _ => "t".repeat(count),
     })

@@ -12,7 +12,7 @@ use protocol::ids::{NodeId, TimestampMs};
 use super::layout::{layout, missing, scrolling_table};
 use super::viewer::Viewer;
 use super::widgets::{badge, fullness, or_dash, overloaded, size, tile};
-use super::{brokers, chart, numbers, widgets, words};
+use super::{brokers, chart, numbers, times, widgets};
 use crate::history::Series;
 use crate::report::{LogDir, Report};
 use crate::snapshot::{ClusterSnapshot, Member, Status};
@@ -115,14 +115,14 @@ fn facts(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
                 dt { "Listener " (at.listener) } dd { code { (at.host) ":" (at.port) } }
             }
             @if let Some(rack) = &member.rack { dt { "Rack" } dd { (rack) } }
-            @if let Some(at) = member.fenced_since { dt { "Fenced since" } dd { (words::time(at, snapshot.taken)) } }
+            @if let Some(at) = member.fenced_since { dt { "Fenced since" } dd { (times::labelled(at)) } }
             @if let Some(report) = &member.report {
                 dt { "Version" } dd { (report.version) }
                 dt { "Uptime" } dd { (numbers::duration(Duration::from_secs(report.uptime_seconds))) }
                 dt { "Clock" } dd { (clock(report.clock_ahead_ms)) }
                 @for (listener, expiry) in &report.certificates {
                     dt { "Certificate of " (listener) }
-                    dd { "valid until " (words::utc(TimestampMs(expiry.saturating_mul(1_000)), "%F %H:%M UTC")) }
+                    dd { "valid until " (times::labelled(TimestampMs(expiry.saturating_mul(1_000)))) }
                 }
                 @if let Some((http, at)) = report.http.zip(endpoints.first()) {
                     dt { "Console" } dd { (console_link(http, report.is_https, &at.host)) }

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::context::PageContext;
+use super::times;
 use crate::auth::Mode;
 
 /// The permission that a change needs: an operation on a resource with a name.
@@ -68,9 +69,14 @@ impl PageContext {
         html! { label.short { span { (label) } input type="number" name=(name) min=(min) value=(self.fields.text(name)) placeholder=(hint); } }
     }
 
-    /// Renders a field for a time in UTC.
+    /// Renders a field for a time, with the browser's picker.
     pub(super) fn time(&self, label: &str, name: &str) -> Markup {
-        html! { label { span { (label) " (UTC)" } input type="datetime-local" step="1" name=(name) value=(self.fields.text(name)); } }
+        times::input(label, name, "datetime-local", self.fields.text(name), "")
+    }
+
+    /// Renders a field for a time that may also be relative, such as `-2h`.
+    pub(super) fn time_or_age(&self, label: &str, name: &str, hint: &str) -> Markup {
+        times::input(label, name, "text", self.fields.text(name), hint)
     }
 
     /// Renders a field for several lines.

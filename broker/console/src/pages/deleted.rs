@@ -10,7 +10,7 @@ use super::controls::on_cluster;
 use super::form::{Done, Form};
 use super::layout::{percent_encode, scrolling_table};
 use super::widgets::title;
-use super::{numbers, paging, words};
+use super::{numbers, paging, times};
 
 pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
     let cluster_query = context.begin_query().await?;
@@ -27,8 +27,8 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
         th scope="col" { "Topic" }
         th.number.wide scope="col" { "Partitions" }
         th.number scope="col" { "Size" }
-        th.wide scope="col" { "Deleted (UTC)" }
-        th.wide scope="col" { "Kept until (UTC)" }
+        th.wide scope="col" { (times::heading("Deleted")) }
+        th.wide scope="col" { (times::heading("Kept until")) }
         th scope="col" { "Undelete as" }
     };
     let body = html! {
@@ -37,7 +37,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
                 td.name { (topic.name) }
                 td.number.wide { (topic.partitions) }
                 td.number { (numbers::bytes(topic.bytes as f64)) }
-                @for at in [topic.deleted_at, topic.purged_at] { td.time.wide { (words::utc(TimestampMs(at), "%F %T")) } }
+                @for at in [topic.deleted_at, topic.purged_at] { td.time.wide { (times::element(TimestampMs(at), "%F %T")) } }
                 td { (context.form("/deleted-topics", Some(on_cluster(Operation::Alter)), &html! {
                     input type="hidden" name="id" value=(TopicId(topic.id));
                     input name="name" value=(topic.name) aria-label="Name" required;

@@ -22,7 +22,7 @@ use super::admission::refusal;
 use super::context::{PageContext, PageError};
 use super::ranges::Extents;
 use super::record_query;
-use super::records::require_read;
+use super::selection::Selection;
 use super::tail::credential_of;
 use crate::query::ClusterQuery;
 use crate::search::{Found, Goal, PAGE_WORKERS, PartitionRange, Scan, Search};
@@ -63,10 +63,9 @@ pub(super) async fn stream(
     context: PageContext,
 ) -> Result<Response, PageError> {
     let cluster_query = context.begin_query().await?;
-    let topic = cluster_query.topic(&name).await?;
-    require_read(&context, &name)?;
+    let selection = Selection::resolve(&context, &cluster_query, &name, &context.fields).await?;
     let search = record_query::search(&context.fields, context.broker.wall_time())?;
-    let extents = Extents::list(&cluster_query, &topic, &context.fields).await?;
+    let extents = Extents::list(&cluster_query, &selection, &context.fields).await?;
     if extents.has_gaps {
         let reason = format!("Some partitions cannot be read. {}", cluster_query.notes().join(" "));
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, reason));
@@ -74,7 +73,9 @@ pub(super) async fn stream(
     // The format has no place for a warning, so the name of the file carries it.
     let suffix =
         if extents.held_back(&cluster_query).await > 0 { "-until-open-transaction" } else { "" };
-    let mut ranges = extents.narrow(&cluster_query, &context.fields, &search).await?;
+    let cluster_query = cluster_query.for_stream();
+    let narrow = extents.narrow(&cluster_query, &context.allowance, &context.fields, &search);
+    let mut ranges = Box::pin(narrow).await?.ranges;
     // A log is read fastest from its start, and the file can then be written to another topic in
     // the right order.
     let search = Arc::new(Search { newest_first: false, limit: RECORDS, ..search });
@@ -93,7 +94,7 @@ pub(super) async fn stream(
         let lines = Box::pin(download.next_chunk()).await?;
         io::Result::Ok(lines.map(|lines| (lines, download)))
     });
-    let disposition = format!("attachment; filename=\"{}{suffix}.jsonl\"", topic.name);
+    let disposition = format!("attachment; filename=\"{name}{suffix}.jsonl\"");
     Ok((
         [
             (header::CONTENT_TYPE, "application/x-ndjson".into()),

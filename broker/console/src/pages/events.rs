@@ -14,6 +14,7 @@ use server::access::requesters::{Action, Requested};
 use server::logs::notices::Notice;
 
 use super::layout::{layout, percent_encode, scrolling_table, starting};
+use super::times;
 use super::viewer::Viewer;
 use super::widgets::badge;
 use super::words::{self, agree, count};
@@ -101,7 +102,7 @@ pub(super) async fn page(
         (filter(&params))
         @if rows.is_empty() { p { "There are no events to show." } } @else { (table(rows)) (links) }
         p.quiet {
-            "The list reaches back to " (words::time(since, now)) ". Node " (broker.node_id())
+            "The list reaches back to " (times::labelled(since)) ". Node " (broker.node_id())
             " derives events from the metadata log and keeps the last " (count(EVENTS_MAX, "event")) " in memory. "
             @if let Some(id) = copied_from { "It copied the earlier ones from broker " (id) " when it started. " }
             "Users are inferred from requests at about the same time. For a lasting record of requests, use the audit log."
@@ -112,11 +113,11 @@ pub(super) async fn page(
 
 /// Lists events, each with its time and its probable requester.
 fn table(rows: &[(TimestampMs, Described, Option<&str>)]) -> Markup {
-    let head = html! { th scope="col" { "Time (UTC)" } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
+    let head = html! { th scope="col" { (times::heading("Time")) } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
     let body = html! {
         @for (at, described, by) in rows {
             tr {
-                td.time { span.wide { (words::utc(*at, "%F ")) } (words::utc(*at, "%T")) }
+                td.time { span.wide { (times::element(*at, "%F ")) } (times::element(*at, "%T")) }
                 td.wide { (badge(if described.is_bad { "degraded" } else { "planned" }, described.kind)) }
                 td.name { (described.text) @if let Some(by) = by { " " small { "Probably requested by " (by) "." } } }
             }

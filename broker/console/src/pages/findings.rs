@@ -12,6 +12,7 @@ use maud::{Markup, html};
 use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{BANNER, layout, starting};
 use super::pipelines::Pipelines;
+use super::times;
 use super::viewer::Viewer;
 use super::words::{agree, count, list};
 use crate::startup::MissingQuorum;
@@ -49,7 +50,7 @@ fn banner(findings: &[Finding]) -> Markup {
     html! {
         @if let Some(worst) = findings.first().filter(|_| problems > 0) {
             p class={ "banner " (class(worst.severity)) } role="status" {
-                strong { (worst.cause) } " "
+                strong { (times::sentence(&worst.cause)) } " "
                 a href="/" { @if problems == 1 { "Show the diagnosis" } @else { "Show all " (problems) " problems" } }
             }
         }
@@ -60,7 +61,7 @@ fn banner(findings: &[Finding]) -> Markup {
 pub(super) fn card(finding: &Finding, form: Option<Markup>) -> Markup {
     html! {
         section class={ "finding " (class(finding.severity)) } {
-            h2 { (finding.cause) }
+            h2 { (times::sentence(&finding.cause)) }
             @if !finding.effects.is_empty() { ul { @for effect in &finding.effects { li { (effect) } } } }
             p {
                 (with_code(&finding.advice))

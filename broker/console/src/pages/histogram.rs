@@ -4,16 +4,13 @@
 use maud::{Markup, html};
 use protocol::ids::TimestampMs;
 
-use super::numbers;
-use super::words::{self, utc};
+use super::{numbers, times, words};
 use crate::search::{Counts, Histogram, Level};
 
 /// The height of the chart in SVG units. Horizontally, one unit is one bar.
 const HEIGHT: f64 = 100.0;
 /// The height of the smallest part of a bar, so that one error among a million events can be seen.
 const PART_MIN: f64 = 4.0;
-/// The format of a time in a query.
-const EXACT: &str = "%FT%T%.f";
 
 /// Renders the content of the figure. It is empty if no record has a time.
 pub(super) fn chart(histogram: &Histogram) -> Markup {
@@ -21,7 +18,7 @@ pub(super) fn chart(histogram: &Histogram) -> Markup {
     let Some(((first, _), (last, _))) = bars.first().zip(bars.last()) else { return html! {} };
     let width_ms = histogram.width_ms();
     let after = |start: &TimestampMs| TimestampMs(start.get() + width_ms);
-    let label = |time| utc(time, if width_ms < 1000 { "%F %T%.3f" } else { "%F %T" });
+    let label = |time| times::element(time, if width_ms < 1000 { "%F %T%.3f" } else { "%F %T" });
     let top = bars.iter().map(|(_, counts)| counts.iter().sum()).max().unwrap_or(0);
     let totals: Counts =
         Level::ALL.map(|level| bars.iter().map(|(_, counts)| counts[level as usize]).sum());
@@ -30,7 +27,7 @@ pub(super) fn chart(histogram: &Histogram) -> Markup {
     html! {
         svg viewBox={ "0 0 " (bars.len()) " " (HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
             @for (at, (start, counts)) in bars.iter().enumerate() {
-                g data-from=(utc(*start, EXACT)) data-to=(utc(after(start), EXACT)) {
+                g data-from=(times::exact(*start)) data-to=(times::exact(after(start))) {
                     title { (label(*start)) ": " (in_words(counts)) }
                     rect.slot x=(at) width="1" height=(HEIGHT) {}
                     (parts(at, counts, top))

@@ -35,6 +35,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                 link rel="stylesheet" href="/forms.css";
                 link rel="stylesheet" href="/records.css";
                 link rel="icon" href="/icon.svg" type="image/svg+xml";
+                script src="/times.js" defer {}
             }
             body {
                 header {

@@ -1,8 +1,8 @@
 //! The web pages of the broker.
 //!
 //! Each request renders the whole page on the server. Pages work without JavaScript and load
-//! nothing from other hosts. There is one optional script, which streams searches and new records.
-//! Pages with forms start from a [`context::PageContext`].
+//! nothing from other hosts. Two optional scripts convert times to the browser's zone, and stream
+//! searches and new records. Pages with forms start from a [`context::PageContext`].
 
 mod access;
 mod admission;
@@ -40,12 +40,15 @@ mod runbooks;
 mod schema_text;
 mod search_bar;
 mod search_stream;
+mod selection;
 mod send;
 mod settings;
 mod store;
 mod subject;
 mod subjects;
 mod tail;
+mod times;
+mod top_values;
 mod topic;
 mod topic_changes;
 mod topics;
@@ -84,6 +87,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route(restricted_user::HOME, get(restricted_user::page))
         .route("/topics/{topic}/search", get(search_stream::stream))
         .route("/topics/{topic}/tail", get(tail::stream))
+        .route("/topics/{topic}/values", get(search_stream::values))
         .route("/brokers", get(brokers::page))
         .route("/brokers/{id}", get(broker::page))
         .route("/clients", get(clients::page))
@@ -103,6 +107,7 @@ pub(crate) fn router(console: &Console) -> Router<Console> {
         .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
         .route("/records.css", file("text/css; charset=utf-8", include_str!("records.css")))
         .route("/records.js", file("text/javascript; charset=utf-8", include_str!("records.js")))
+        .route("/times.js", file("text/javascript; charset=utf-8", include_str!("times.js")))
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))
         .layer(middleware::map_response(add_security_headers))
 }

@@ -5,56 +5,63 @@ use std::ops::Range;
 
 use client::Error;
 use client::admin::{Isolation, OffsetAt};
-use client::cluster::Topic;
-use protocol::ids::{PartitionIndex, TimestampMs, TopicPartition};
+use http_server::Allowance;
+use protocol::ids::{TimestampMs, TopicPartition};
+use tokio::time::timeout_at;
 
+use super::selection::Selection;
 use crate::query::ClusterQuery;
 use crate::search::{PartitionRange, Search};
 use crate::submissions::Fields;
 
+/// The memory for the batches that are sampled to find the end of a time range.
+const SAMPLE_BYTES: usize = 4 << 20;
+
 /// The committed offsets of the partitions that a query selects.
 #[derive(Debug)]
-pub(super) struct Extents {
+pub(super) struct Extents<'a> {
+    selection: &'a Selection,
     /// One range for each partition whose leader has answered.
     pub(super) ranges: Vec<PartitionRange>,
     /// True if a leader has not answered.
     pub(super) has_gaps: bool,
 }
 
-/// An offset for each partition.
-pub(super) type Positions = BTreeMap<PartitionIndex, i64>;
+/// The offsets that a search reads.
+#[derive(Debug)]
+pub(super) struct Narrowed {
+    pub(super) ranges: Vec<PartitionRange>,
+    /// True if later offsets are left out because they are well past the time range.
+    pub(super) stops_early: bool,
+}
 
-impl Extents {
+/// An offset for each partition.
+pub(super) type Positions = BTreeMap<TopicPartition, i64>;
+
+impl<'a> Extents<'a> {
     pub(super) async fn list(
         cluster_query: &ClusterQuery,
-        topic: &Topic,
+        selection: &'a Selection,
         fields: &Fields,
     ) -> Result<Self, Error> {
-        let only = fields.number("partition")?.map(PartitionIndex);
-        let mut partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-        partitions
-            .retain(|topic_partition| only.is_none_or(|only| only == topic_partition.partition));
-        if partitions.is_empty() {
-            let last = topic.partitions.len().saturating_sub(1);
-            return Err(Error::Invalid(format!(
-                "the partitions of {} are 0 to {last}",
-                topic.name
-            )));
-        }
+        let partitions = selection.partitions(fields)?;
         let extents = cluster_query.extents(&partitions, Isolation::ReadCommitted).await;
         let has_gaps = extents.len() < partitions.len();
-        if has_gaps && cluster_query.is_complete() {
-            cluster_query.add_note(format!("Some partitions of {} cannot be read.", topic.name));
+        let unread = partitions.iter().find(|partition| !extents.contains_key(*partition));
+        if cluster_query.is_complete()
+            && let Some(unread) = unread
+        {
+            cluster_query.add_note(format!("Some partitions of {} cannot be read.", unread.topic));
         }
         let ranges = extents.into_iter().map(|(partition, (start, end))| PartitionRange {
             partition,
             offsets: start.get()..end.get(),
         });
-        Ok(Self { ranges: ranges.collect(), has_gaps })
+        Ok(Self { selection, ranges: ranges.collect(), has_gaps })
     }
 
     pub(super) fn ends(&self) -> Positions {
-        self.ranges.iter().map(|range| (range.partition.partition, range.offsets.end)).collect()
+        self.ranges.iter().map(|range| (range.partition.clone(), range.offsets.end)).collect()
     }
 
     /// Returns the number of offsets that wait behind open transactions, and that no search can
@@ -77,24 +84,44 @@ impl Extents {
         counts.filter(|count| *count > 0).sum()
     }
 
-    /// Returns the offsets to search: those that the previous page has left, or else those of the
-    /// starting offset and the time range.
+    /// Returns the offsets to search: those that the previous page has left, or else those from the
+    /// starting offset on. Both are limited to the time range.
     pub(super) async fn narrow(
         self,
         cluster_query: &ClusterQuery,
+        user: &Allowance,
         fields: &Fields,
         search: &Search,
-    ) -> Result<Vec<PartitionRange>, Error> {
-        if let Some(remaining) = fields.get("at") {
-            return Ok(self.intersect(remaining));
+    ) -> Result<Narrowed, Error> {
+        let remaining = fields.get("at");
+        let mut ranges = match remaining {
+            Some(remaining) => self.intersect(remaining),
+            None => self.first_page(fields, search)?,
+        };
+        if let Some(from) = search.filter.times.from {
+            let halves = split(cluster_query, ranges, from).await;
+            ranges = halves.into_iter().map(|[_, rest]| rest).collect();
         }
+        let Some(to) = search.filter.times.to else {
+            return Ok(Narrowed { ranges, stops_early: false });
+        };
+        let stops_early = stop_past_range(cluster_query, user, &mut ranges, search).await;
+        // Some records after the end of the time range are searched too, because they may be late.
+        // They are read last.
+        if search.newest_first && remaining.is_none() {
+            ranges = split(cluster_query, ranges, to).await.into_flattened();
+        }
+        Ok(Narrowed { ranges, stops_early })
+    }
+
+    /// Returns the offsets from the starting offset on, without those that the live view shows.
+    fn first_page(self, fields: &Fields, search: &Search) -> Result<Vec<PartitionRange>, Error> {
         let mut ranges = self.ranges;
-        let shown = parse_positions(fields.text("shown"));
+        let shown = parse_positions(self.selection, fields.text("shown"));
         let first = fields.number::<i64>("offset")?;
         for PartitionRange { partition, offsets } in &mut ranges {
-            offsets.end = shown
-                .get(&partition.partition)
-                .map_or(offsets.end, |end| offsets.end.min(*end).max(0));
+            offsets.end =
+                shown.get(&*partition).map_or(offsets.end, |end| offsets.end.min(*end).max(0));
             match first {
                 Some(first) if search.newest_first => {
                     offsets.end = offsets.end.min(first.saturating_add(1)).max(0)
@@ -103,18 +130,6 @@ impl Extents {
                 None => {}
             }
         }
-        if let Some(from) = search.filter.times.from {
-            ranges = split(cluster_query, ranges, from)
-                .await
-                .into_iter()
-                .map(|[_, rest]| rest)
-                .collect();
-        }
-        // The records after the end of the time range are searched too, because some of them may be
-        // late. They are read last.
-        if let Some(to) = search.filter.times.to.filter(|_| search.newest_first) {
-            ranges = split(cluster_query, ranges, to).await.into_flattened();
-        }
         Ok(ranges)
     }
 
@@ -122,17 +137,41 @@ impl Extents {
     /// parts.
     fn intersect(&self, text: &str) -> Vec<PartitionRange> {
         let extents: BTreeMap<_, _> =
-            self.ranges.iter().map(|range| (range.partition.partition, range)).collect();
+            self.ranges.iter().map(|range| (&range.partition, range)).collect();
         let parse = |part: &str| {
-            let (index, offsets) = part.split_once(':')?;
+            let (label, offsets) = part.split_once(':')?;
             let (start, end) = offsets.split_once('-')?;
-            let extent = extents.get(&PartitionIndex(index.parse().ok()?))?;
+            let extent = *extents.get(&self.selection.partition(label)?)?;
             let offsets = within(&extent.offsets, start.parse().ok()?)
                 ..within(&extent.offsets, end.parse().ok()?);
             Some(PartitionRange { partition: extent.partition.clone(), offsets })
         };
         text.split(',').filter_map(parse).collect()
     }
+}
+
+/// Ends each range where its log is well past the time range. Returns whether that has shortened
+/// any. They stay as they are if the time runs out.
+async fn stop_past_range(
+    cluster_query: &ClusterQuery,
+    user: &Allowance,
+    ranges: &mut [PartitionRange],
+    search: &Search,
+) -> bool {
+    let with_records = ranges.iter().filter(|range| range.count() > 0);
+    let partitions = Vec::from_iter(with_records.map(|range| range.partition.clone()));
+    let _reservation = user.reserve_for_step(SAMPLE_BYTES);
+    let find = search.filter.times.stops(cluster_query.cluster(), &partitions);
+    let stops = timeout_at(cluster_query.step_deadline(), find).await.unwrap_or_default();
+    let mut is_shortened = false;
+    for range in ranges {
+        if let Some(stop) = stops.get(&range.partition) {
+            let end = within(&range.offsets, stop.get());
+            is_shortened |= end < range.offsets.end;
+            range.offsets.end = end;
+        }
+    }
+    is_shortened
 }
 
 /// Splits each range before the first record from this time on.
@@ -162,27 +201,32 @@ fn within(range: &Range<i64>, offset: i64) -> i64 {
 }
 
 /// Formats ranges as `0:5-12,3:0-40`.
-pub(super) fn remaining_text(ranges: &[PartitionRange]) -> String {
+pub(super) fn remaining_text(selection: &Selection, ranges: &[PartitionRange]) -> String {
     let text = |range: &PartitionRange| {
-        format!("{}:{}-{}", range.partition.partition, range.offsets.start, range.offsets.end)
+        format!(
+            "{}:{}-{}",
+            selection.label(&range.partition),
+            range.offsets.start,
+            range.offsets.end
+        )
     };
     ranges.iter().map(text).collect::<Vec<_>>().join(",")
 }
 
 /// Formats positions as `0:12,3:40`.
-pub(super) fn positions_text(positions: &Positions) -> String {
+pub(super) fn positions_text(selection: &Selection, positions: &Positions) -> String {
     positions
         .iter()
-        .map(|(index, offset)| format!("{index}:{offset}"))
+        .map(|(partition, offset)| format!("{}:{offset}", selection.label(partition)))
         .collect::<Vec<_>>()
         .join(",")
 }
 
 /// Parses the result of [`positions_text`], and ignores invalid parts.
-pub(super) fn parse_positions(text: &str) -> Positions {
+pub(super) fn parse_positions(selection: &Selection, text: &str) -> Positions {
     let pair = |pair: &str| {
-        let (index, offset) = pair.split_once(':')?;
-        Some((PartitionIndex(index.parse().ok()?), offset.parse().ok()?))
+        let (label, offset) = pair.split_once(':')?;
+        Some((selection.partition(label)?, offset.parse().ok()?))
     };
     text.split(',').filter_map(pair).collect()
 }

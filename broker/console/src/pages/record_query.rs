@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::Error;
 use client::consumer::Record;
-use client::filter::{self, Conditions, Filter, TimeRange};
+use client::filter::{Conditions, Filter, TimeRange};
 use http_server::Allowance;
 use protocol::ids::TimestampMs;
 use schemas::{Schema, Source};
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::layout::percent_encode;
 use crate::decode::{self, Decoder, Format};
+use crate::log_event;
 use crate::query::ClusterQuery;
 use crate::search::{PAGE_WORKERS, Parts, Search};
 use crate::submissions::Fields;
@@ -36,6 +37,7 @@ const SAMPLE_TIME: Duration = Duration::from_millis(200);
 pub(super) const FORMAT_FIELDS: &[&str] = &["format", "schema"];
 /// The fields that stay the same from one page of a search to the next.
 pub(super) const SEARCH_FIELDS: &[&str] = &[
+    "topics",
     "key",
     "value",
     "where",
@@ -150,24 +152,7 @@ pub(super) async fn usual_columns(
             let decoder = registered.as_ref().filter(|_| Instant::now() < deadline);
             decoder.and_then(|decoder| decoder.as_json(&record)).unwrap_or(record)
         };
-        columns_in(&Vec::from_iter(sample.into_iter().map(plain).filter(is_small)))
+        log_event::usual_columns(&Vec::from_iter(sample.into_iter().map(plain).filter(is_small)))
     };
     PAGE_WORKERS.run(user, choose).await.unwrap_or_default()
-}
-
-/// Returns the usual columns that a sample has. Each line lists the names that common formats have
-/// for one field.
-fn columns_in(sample: &[Record]) -> Vec<String> {
-    const USUAL: [&[&str]; 4] = [
-        &["host.name", "host.hostname", "host", "hostname"],
-        &["service.name", "service", "app"],
-        &["log.level", "level", "severity"],
-        &["message", "msg", "log"],
-    ];
-    let is_present = |name: &&&str| {
-        let mut texts = sample.iter().flat_map(|record| filter::texts(name, record, 1));
-        texts.any(|text| !text.starts_with('{'))
-    };
-    let found = USUAL.map(|names| names.iter().find(is_present));
-    found.iter().flatten().filter(|_| found[3].is_some()).map(ToString::to_string).collect()
 }

@@ -1,5 +1,5 @@
-//! A record as a row of a table. The row shows one line of the value, and expands without
-//! JavaScript.
+//! A record as a row of a table. The row shows one line of its message or value, and expands
+//! without JavaScript.
 
 use client::filter::Filter;
 use http_server::Allowance;
@@ -9,7 +9,10 @@ use super::admission::refusal;
 use super::context::PageError;
 use super::highlight::{self, marked};
 use super::record_query::{FORMAT_FIELDS, repeat};
+use super::selection::Selection;
+use super::times;
 use crate::decode::{Cell, DisplayRecord};
+use crate::log_event::is_message;
 use crate::search::Level;
 use crate::submissions::Fields;
 
@@ -19,6 +22,22 @@ const HIGHLIGHTED_BYTES_MAX: usize = 64 << 10;
 /// The number of copies of the rows that exist while their response is built.
 const COPIES: usize = 3;
 
+/// Renders the headings of the rows.
+pub(super) fn head(columns: &[String], selection: &Selection) -> Markup {
+    let key = html! { th.key scope="col" { "Key" } };
+    html! {
+        tr {
+            th scope="col" { (times::heading("Time")) }
+            @if columns.is_empty() { (key) th scope="col" { "Value" } }
+            @for name in columns { th.column scope="col" { (name) } }
+            @if !columns.is_empty() { (key) }
+            @if selection.has_several() { th scope="col" { "Topic" } }
+            th.number scope="col" { "Partition" }
+            th.number scope="col" { "Offset" }
+        }
+    }
+}
+
 /// Renders the rows of these records. `fields` is the query that has selected them, and `filter` is
 /// its filter.
 ///
@@ -26,7 +45,7 @@ const COPIES: usize = 3;
 /// headroom for the next one.
 pub(super) fn rows(
     records: &[DisplayRecord],
-    topic: &str,
+    selection: &Selection,
     fields: &Fields,
     filter: &Filter,
     user: &Allowance,
@@ -34,7 +53,7 @@ pub(super) fn rows(
     let mut reservation = user.reserve(0);
     let mut all = String::new();
     for record in records {
-        let next = row(record, topic, fields, filter).into_string();
+        let next = row(record, selection, fields, filter).into_string();
         if !user.try_resize(&mut reservation, COPIES * (all.len() + next.len())) {
             return Err(refusal());
         }
@@ -43,39 +62,76 @@ pub(super) fn rows(
     Ok(PreEscaped(all))
 }
 
-fn row(record: &DisplayRecord, topic: &str, fields: &Fields, filter: &Filter) -> Markup {
+fn row(record: &DisplayRecord, selection: &Selection, fields: &Fields, filter: &Filter) -> Markup {
     let format = repeat(fields, FORMAT_FIELDS);
     let is_expanded = matches!(fields.text("format"), "json" | "hex");
-    let text = |cell: &Cell| marked(&cell.text, filter.marks_in_field(&cell.name, &cell.text));
+    // One column takes the remaining width, and expands: that of the message, or else the last.
+    let of_message = record.columns.iter().position(|cell| is_message(&cell.name));
+    let lead = of_message.or(record.columns.len().checked_sub(1));
+    let key = html! {
+        td.data.key.null[record.key.is_none()] {
+            @match &record.key { Some(key) => (marked(key, filter.key.marks(key))), None => (data(None)) }
+        }
+    };
     html! {
         tr data-level=[(record.level != Level::Other).then(|| record.level.name())] {
-            td.time { (record.time) }
+            td.time { (times::of_record(record.time)) }
+            @if lead.is_none() { (key) (expanding_cell(record, None, filter, is_expanded)) }
+            @for (at, cell) in record.columns.iter().enumerate() {
+                @if lead == Some(at) {
+                    (expanding_cell(record, Some(cell), filter, is_expanded))
+                } @else {
+                    @let is_level = Level::named(cell.text.as_bytes()) == Some(record.level);
+                    @let text = in_field(&cell.name, &cell.text, filter);
+                    td.data.field.level[is_level] { @if cell.is_whole { span { (text) } } @else { (text) } }
+                }
+            }
+            @if lead.is_some() { (key) }
+            @if selection.has_several() { td.data.topic { (record.topic) } }
             td.number data-label="partition" { (record.partition) }
             td.number data-label="offset" {
-                a.cell href={ "/topics/" (topic) "/records/" (record.partition) "/" (record.offset) "?" (format) } { (record.offset) }
+                a.cell href={ "/topics/" (record.topic) "/records/" (record.partition) "/" (record.offset) "?" (format) } { (record.offset) }
             }
-            td.data.key.null[record.key.is_none()] {
-                @match &record.key { Some(key) => (marked(key, filter.key.marks(key))), None => (data(None)) }
+        }
+    }
+}
+
+/// Renders the cell that shows `lead` or the value in one line, and the whole record once it is
+/// expanded: first its message and stack traces, then its fields and headers.
+fn expanding_cell(
+    record: &DisplayRecord,
+    lead: Option<&Cell>,
+    filter: &Filter,
+    is_expanded: bool,
+) -> Markup {
+    let leads_with_message = lead.is_some_and(|cell| is_message(&cell.name));
+    html! {
+        td.data.value {
+            input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
+            // The topics of a search may have different fields for the message.
+            @if let Some(event) = record.event.as_ref().filter(|_| leads_with_message) {
+                div.lead.lines { (in_field(event.field, &event.message, filter)) }
+            } @else if let Some(cell) = lead.filter(|cell| !cell.text.is_empty()) {
+                div.lead { (in_field(&cell.name, &cell.text, filter)) }
             }
-            @let (last, others) = record.columns.split_last().map_or((None, &[][..]), |(last, others)| (Some(last), others));
-            @for cell in others {
-                @let is_level = Level::named(cell.text.as_bytes()) == Some(record.level);
-                td.data.field.level[is_level] { @if cell.is_whole { span { (text(cell)) } } @else { (text(cell)) } }
+            @if let Some(event) = &record.event {
+                @if !leads_with_message { div.more.lines { (in_field(event.field, &event.message, filter)) } }
+                @for trace in &event.traces { div.more.lines { (marked(trace, filter.value.marks(trace))) } }
             }
-            td.data.value {
-                input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
-                @if let Some(cell) = last.filter(|cell| !cell.text.is_empty()) { div.lead { (text(cell)) } }
-                div.text.json[record.has_fields] { (value(record, filter)) }
-                div.notes {
-                    @for (name, value) in &record.headers { span { (name) ": " (value.as_deref().unwrap_or("null")) } }
-                    (more_headers(record))
-                    @if record.format_label.starts_with("not ") {
-                        span.state.poor { (record.format_label) }
-                    }
+            div.text.json[record.has_fields] { (value(record, filter)) }
+            div.notes {
+                @for (name, value) in &record.headers { span { (name) ": " (value.as_deref().unwrap_or("null")) } }
+                (more_headers(record))
+                @if record.format_label.starts_with("not ") {
+                    span.state.poor { (record.format_label) }
                 }
             }
         }
     }
+}
+
+fn in_field(name: &str, text: &str, filter: &Filter) -> Markup {
+    marked(text, filter.marks_in_field(name, text))
 }
 
 /// Renders a key or a header's value.

@@ -1,5 +1,5 @@
-// The script of the records page: it continues the search, follows new records, zooms, and filters
-// by a click. The broker renders and escapes all HTML.
+// The script of the records page: it continues the search, follows new records, zooms, lists top
+// values, and filters by a click. The broker renders and escapes all HTML.
 "use strict";
 
 const results = document.querySelector(".results");
@@ -20,8 +20,10 @@ function address(path, changes) {
   return `/topics/${results.dataset.topic}/${path}?${query}`;
 }
 
+const create = (tag, properties) => Object.assign(document.createElement(tag), properties);
+
 function parseRows(html) {
-  const rows = [...Object.assign(document.createElement("template"), { innerHTML: html }).content.children];
+  const rows = [...create("template", { innerHTML: html }).content.children];
   rows.forEach(offerFilters);
   return rows;
 }
@@ -91,6 +93,7 @@ async function search(changes, show) {
     for await (last of updatesOf(response)) {
       progress.value = last.progress;
       showNotes(last.notes);
+      if (last.stops_early) find("[data-stops-early]").hidden = false;
       show(last);
     }
     if (!last?.done) throw new Error("The broker closed the connection.");
@@ -181,9 +184,9 @@ function offerFilter(element, field, value) {
 // Makes the values of a row clickable: those in its columns and, once it is expanded, its JSON
 // fields and its headers.
 function offerFilters(row) {
-  row.querySelectorAll("td.field").forEach((cell, at) => {
-    if (cell.firstElementChild?.matches("span")) offerFilter(cell.firstElementChild, columns[at], cell.textContent);
-  });
+  for (const value of row.querySelectorAll("td.field > span")) {
+    offerFilter(value, table.tHead.rows[0].cells[value.parentElement.cellIndex].textContent, value.textContent);
+  }
   if (!row.querySelector(":checked")) return;
   for (const header of row.querySelectorAll(".notes > span:not(.poor)")) {
     const [name, ...value] = header.textContent.split(": ");
@@ -205,25 +208,72 @@ function offerFilters(row) {
   }
 }
 
-function openChoices(element) {
-  const { field, value } = element.dataset;
-  const menu = Object.assign(document.createElement("div"), { className: "choices", popover: "auto", role: "dialog", ariaLabel: "Filter" });
-  const add = (label, changes) => {
-    const onclick = () => location.assign(address("records", changes));
-    menu.append(Object.assign(document.createElement("button"), { textContent: label, onclick }));
-  };
-  menu.append(Object.assign(document.createElement("code"), { textContent: `${field} = ${value}` }));
-  add("Filter for this value", { field, is: value });
-  add("Filter out this value", { field, not: value });
-  if (columns.includes(field)) add("Remove the column", { columns: columns.filter((name) => name !== field).join(",") || "-" });
-  else add("Add a column", { columns: [...columns.slice(0, -1), field, columns.at(-1) ?? "message"].join(",") });
+// Opens a menu with a title and some content.
+function openMenu(anchor, title, content) {
+  const menu = create("div", { className: "choices", popover: "auto", role: "dialog", ariaLabel: title, tabIndex: -1 });
+  menu.append(create("code", { textContent: title }), ...content);
   menu.addEventListener("toggle", (event) => event.newState === "closed" && menu.remove());
   results.append(menu);
   menu.showPopover();
-  const { left, top, bottom } = element.getBoundingClientRect();
+  placeMenu(menu, anchor);
+  (menu.querySelector("button") ?? menu).focus();
+  return menu;
+}
+
+// Moves a menu below an element, or above it if it does not fit there.
+function placeMenu(menu, anchor) {
+  const { left, top, bottom } = anchor.getBoundingClientRect();
   menu.style.left = `${Math.max(0, Math.min(left, innerWidth - menu.offsetWidth - 16))}px`;
-  menu.style.top = `${bottom + menu.offsetHeight < innerHeight ? bottom : top - menu.offsetHeight}px`;
-  menu.querySelector("button").focus();
+  menu.style.top = `${Math.max(0, bottom + menu.offsetHeight < innerHeight ? bottom : top - menu.offsetHeight)}px`;
+}
+
+function openChoices(element) {
+  const { field, value } = element.dataset;
+  const choice = (label, changes) => create("button", { textContent: label, onclick: () => location.assign(address("records", changes)) });
+  // Without a column for the message, the last one takes the remaining width, and stays last.
+  const added = columns.length > 0 ? columns.toSpliced(table.querySelector(".value + .field") ? columns.length : -1, 0, field) : ["message", field];
+  openMenu(element, `${field} = ${value}`, [
+    choice("Filter for this value", { field, is: value }),
+    choice("Filter out this value", { field, not: value }),
+    create("button", { textContent: "Show the top values", onclick: () => openTopValues(element, field) }),
+    columns.includes(field)
+      ? choice("Remove the column", { columns: columns.filter((name) => name !== field).join(",") || "-" })
+      : choice("Add a column", { columns: added.join(",") }),
+  ]);
+}
+
+// ---- Top values
+
+// Streams the top values of a field into a menu. Closing the menu cancels the search.
+async function openTopValues(anchor, field) {
+  const list = create("div", { className: "values" });
+  const state = create("p", { className: "quiet", role: "status", textContent: "Counting…" });
+  const menu = openMenu(anchor, `Top values of ${field}`, [list, state]);
+  const request = new AbortController();
+  menu.addEventListener("toggle", (event) => event.newState === "closed" && request.abort());
+  list.addEventListener("click", ({ target }) => {
+    if (target.matches("button")) location.assign(address("records", { field, [target.name]: target.value }));
+  });
+  try {
+    const response = await fetch(address("values", { top: field }), { signal: request.signal });
+    if (!response.ok) throw new Error(await refusalOf(response));
+    let last = null;
+    for await (last of updatesOf(response)) {
+      list.innerHTML = last.values;
+      setText(state, [...(last.done ? [] : ["Counting…"]), ...last.notes].join(" "));
+      placeMenu(menu, anchor);
+    }
+    if (!last?.done) throw new Error("The broker closed the connection.");
+  } catch (error) {
+    setText(state, error.message);
+  }
+}
+
+function offerTopValues(heading) {
+  const field = heading.textContent;
+  const button = create("button", { textContent: field, title: `Top values of ${field}`, ariaHasPopup: "dialog" });
+  button.addEventListener("click", () => openTopValues(button, field));
+  heading.replaceChildren(button);
 }
 
 // ---- The tail
@@ -231,7 +281,7 @@ function openChoices(element) {
 // Producers send their batches at different moments, so a record can arrive this much later than a
 // newer one.
 const LATE_MAX_MS = 2000;
-const timeOf = (row) => Date.parse(`${row.cells[0].textContent.replace(" ", "T")}Z`);
+const timeOf = (row) => Date.parse(row.querySelector("time")?.dateTime);
 
 // Adds a row at the top, but below those that are slightly newer. A record with a wrong time thus
 // neither hides nor stays at the top.
@@ -310,6 +360,7 @@ function follow(button) {
 // ---- The start
 
 [...found.rows].forEach(offerFilters);
+table.querySelectorAll("th.column").forEach(offerTopValues);
 table.addEventListener("change", (event) => offerFilters(event.target.closest("tr")));
 table.addEventListener("click", (event) => {
   const value = event.target.closest("[data-field]");

@@ -5,19 +5,19 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use client::admin::Isolation;
 use client::cluster::Topic;
-use client::filter::Filter;
+use client::filter::{Filter, TimeRange};
 use client::wording;
 use maud::{Markup, html};
-use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
-use super::ranges::{Extents, positions_text, remaining_text};
+use super::ranges::{Extents, Narrowed, positions_text, remaining_text};
 use super::record_query::{self, NO_COLUMNS, SAMPLE, SEARCH_FIELDS, repeat};
-use super::record_row::{data, more_headers, rows, value};
+use super::record_row::{data, head, more_headers, rows, value};
+use super::selection::{Selection, require_read};
 use super::topic::heading;
-use super::{numbers, search_bar};
+use super::{numbers, search_bar, times};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
 use crate::search::{Found, PartitionRange, Search};
@@ -30,6 +30,7 @@ const SINGLE_CHARS: usize = 1 << 20;
 /// page's script continues the search.
 struct Results<'a> {
     topic: &'a str,
+    selection: Selection,
     fields: &'a Fields,
     search: Search,
     found: Found,
@@ -41,6 +42,8 @@ struct Results<'a> {
     ends: String,
     /// The number of offsets behind open transactions.
     held_back: i64,
+    /// True if the search ends before the end of a log, which is well past the time range.
+    stops_early: bool,
     /// True if the leaders of all selected partitions have answered.
     has_all_leaders: bool,
 }
@@ -50,13 +53,14 @@ pub(super) async fn page(
     context: PageContext,
 ) -> Result<Response, PageError> {
     let cluster_query = context.begin_query().await?;
-    let topic = cluster_query.topic(&name).await?;
+    // A problem with one of the other topics is shown below the form, where it can be corrected.
+    cluster_query.topic(&name).await?;
     require_read(&context, &name)?;
     if let Some(query) = record_query::changed(&context.fields)? {
         let address = format!("/topics/{name}/records?{query}");
         return Ok(Redirect::to(address.trim_end_matches(['&', '?'])).into_response());
     }
-    let results = Box::pin(Results::find(&context, &cluster_query, &topic, &context.fields)).await;
+    let results = Box::pin(Results::find(&context, &cluster_query, &name, &context.fields)).await;
     match &results {
         Ok(results) if results.has_all_leaders => cluster_query.drop_broker_notes(),
         Err(PageError(status, _)) if *status == StatusCode::TOO_MANY_REQUESTS => {
@@ -77,21 +81,6 @@ pub(super) async fn page(
     Ok(with_notes(&cluster_query, &name, "/topics", &content).into_response())
 }
 
-/// Refuses a user who may not read the topic, whose fetches would all be denied.
-pub(super) fn require_read(context: &PageContext, topic: &str) -> Result<(), PageError> {
-    let reason = || {
-        format!(
-            "{} needs the permission READ on the topic to see its records.",
-            context.user.principal
-        )
-    };
-    if context.may(Operation::Read, ResourceType::Topic, topic) {
-        Ok(())
-    } else {
-        Err(PageError(StatusCode::FORBIDDEN, reason()))
-    }
-}
-
 /// Renders the newest records of a topic, or the reason why they are not shown.
 pub(super) async fn newest(
     context: &PageContext,
@@ -99,11 +88,8 @@ pub(super) async fn newest(
     topic: &Topic,
     limit: usize,
 ) -> Markup {
-    if let Err(PageError(_, reason)) = require_read(context, &topic.name) {
-        return html! { p.quiet { (reason) } };
-    }
     let fields = Fields::parse(format!("limit={limit}").as_bytes());
-    match Box::pin(Results::find(context, cluster_query, topic, &fields)).await {
+    match Box::pin(Results::find(context, cluster_query, topic.name.as_str(), &fields)).await {
         Ok(results) => results.render(false),
         Err(PageError(_, reason)) => html! { p.quiet { (reason) } },
     }
@@ -113,17 +99,19 @@ impl<'a> Results<'a> {
     async fn find(
         context: &PageContext,
         cluster_query: &ClusterQuery,
-        topic: &'a Topic,
+        topic: &'a str,
         fields: &'a Fields,
     ) -> Result<Self, PageError> {
         let search = record_query::search(fields, context.broker.wall_time())?;
         let mut decoder = record_query::decoder(fields, LISTED_CHARS, &context.allowance).await?;
-        let extents = Extents::list(cluster_query, topic, fields).await?;
-        let ends = positions_text(&extents.ends());
+        let selection = Selection::resolve(context, cluster_query, topic, fields).await?;
+        let extents = Extents::list(cluster_query, &selection, fields).await?;
+        let ends = positions_text(&selection, &extents.ends());
         let held_back = extents.held_back(cluster_query).await;
         let has_all_leaders = !extents.has_gaps;
         let sampled = extents.ranges.iter().find(|range| range.count() > 0).cloned();
-        let ranges = extents.narrow(cluster_query, fields, &search).await?;
+        let Narrowed { ranges, stops_early } =
+            extents.narrow(cluster_query, &context.allowance, fields, &search).await?;
         let mut found = search.run(cluster_query, &context.allowance, ranges).await;
         if found.lacks_headroom {
             return Err(refusal());
@@ -145,15 +133,17 @@ impl<'a> Results<'a> {
         let columns = decoder.columns.clone();
         let records = decoder.decode_all(cluster_query, &context.allowance, records).await;
         Ok(Self {
-            rows: rows(&records, topic.name.as_str(), fields, &search.filter, &context.allowance)?,
+            rows: rows(&records, &selection, fields, &search.filter, &context.allowance)?,
             shown: records.len(),
-            topic: topic.name.as_str(),
+            topic,
+            selection,
             fields,
             search,
             found,
             columns,
             ends,
             held_back,
+            stops_early,
             has_all_leaders,
         })
     }
@@ -166,8 +156,10 @@ impl<'a> Results<'a> {
             && search.newest_first
             && ["offset", "to"].iter().all(|name| fields.get(name).is_none());
         let query = repeat(fields, SEARCH_FIELDS);
-        let next =
-            format!("/topics/{topic}/records?{query}at={}", remaining_text(&found.remaining));
+        let next = format!(
+            "/topics/{topic}/records?{query}at={}",
+            remaining_text(&self.selection, &found.remaining)
+        );
         let columns =
             if self.columns.is_empty() { NO_COLUMNS.into() } else { self.columns.join(",") };
         html! {
@@ -197,6 +189,9 @@ impl<'a> Results<'a> {
                     }
                 }
                 (self.table())
+                p.quiet data-stops-early hidden[!self.stops_early] {
+                    "The search ends soon after the time range, so " (TimeRange::STOPPED_EARLY) "."
+                }
                 p {
                     @let label = if search.newest_first { "Older records" } else { "Newer records" };
                     @if found.remaining.is_empty() { a.button data-next hidden { (label) } } @else { a.button data-next rel="next" href=(next) { (label) } }
@@ -210,14 +205,7 @@ impl<'a> Results<'a> {
         html! {
             div.scroll tabindex="0" role="region" aria-label="Records" {
                 table.records {
-                    thead { tr {
-                        th scope="col" { "Time (UTC)" }
-                        th.number scope="col" { "Partition" }
-                        th.number scope="col" { "Offset" }
-                        th.key scope="col" { "Key" }
-                        @for name in &self.columns { th scope="col" { (name) } }
-                        @if self.columns.is_empty() { th scope="col" { "Value" } }
-                    } }
+                    thead { (head(&self.columns, &self.selection)) }
                     tbody { (self.rows) }
                 }
                 p.none { "No matching records." }
@@ -267,7 +255,12 @@ pub(super) async fn one(
             div { dt { "Partition" } dd { (index) } }
             div { dt { "Offset" } dd { (numbers::whole(offset)) } }
             div { dt { "Size" } dd { (numbers::bytes(record.bytes as f64)) } }
-            div.broad { dt { "Time (UTC)" } dd { (record.time) } }
+            div.broad { dt { (times::heading("Time")) } dd { (times::of_record(record.time)) } }
+        }
+        @if let Some(event) = &record.event {
+            h2 { "Message" }
+            pre.command.lines { (event.message) }
+            @for trace in &event.traces { pre.command.lines { (trace) } }
         }
         h2 { "Key" }
         pre.command { (data(record.key.as_deref())) }

@@ -29,10 +29,11 @@ pub(crate) async fn confine(request: Request, next: Next) -> Response {
         match path.split('/').skip(1).collect::<Vec<_>>()[..] {
             [""] | ["topics"] => Redirect::to(HOME).into_response(),
             ["topics", _] => Redirect::to(&format!("{path}/records")).into_response(),
-            ["records" | "style.css" | "forms.css" | "records.css" | "records.js" | "icon.svg"]
+            ["records" | "style.css" | "forms.css" | "records.css" | "icon.svg"]
+            | ["records.js" | "times.js"]
             | ["schemas"]
             | ["schemas", _]
-            | ["topics", _, "records" | "search" | "tail" | "download"]
+            | ["topics", _, "records" | "search" | "values" | "tail" | "download"]
             | ["topics", _, "records", _, _] => next.run(request).await,
             _ => {
                 let reason = "This page needs the permission DESCRIBE on the cluster.";

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::context::PageContext;
+use super::times;
 use crate::submissions::Fields;
 
 const FORMATS: [(&str, &str); 5] = [
@@ -25,24 +26,24 @@ const PRESETS: [(&str, &str); 8] = [
     ("", "All time"),
 ];
 
-/// The fields in the menu of options that hide records.
-const NARROWING_OPTIONS: [&str; 3] = ["key", "partition", "offset"];
+/// The fields in the menu of options that add or hide records.
+const SELECTING_OPTIONS: [&str; 4] = ["topics", "key", "partition", "offset"];
 
 pub(super) fn form(context: &PageContext, topic: &str) -> Markup {
     let fields = &context.fields;
     let text_box = |name: &str, label: &str, hint: &str| {
         html! { input name=(name) value=(fields.text(name)) aria-label=(label) placeholder=(hint) autocomplete="off" spellcheck="false"; }
     };
-    let narrowing = NARROWING_OPTIONS.iter().filter(|name| fields.get(name).is_some()).count();
+    let selecting = SELECTING_OPTIONS.iter().filter(|name| fields.get(name).is_some()).count();
     html! {
         form.search method="get" action={ "/topics/" (topic) "/records" } role="search" {
             // The Enter key presses the first button, which must not be a preset.
             button hidden {}
             (text_box("value", "Value contains", "Search for text"))
             (text_box("where", "Fields and headers match", "Filter: log.level=error status>=500"))
-            details.menu name="menu" { summary { (range_label(fields)) } (times(context)) }
+            details.menu name="menu" { summary { span { (range_label(fields)) } } (time_range(context)) }
             details.menu name="menu" {
-                summary { "Options" @if narrowing > 0 { span.badge.planned { (narrowing) } } }
+                summary { "Options" @if selecting > 0 { span.badge.planned { (selecting) } } }
                 (options(context))
             }
             button.primary { "Search" }
@@ -50,27 +51,27 @@ pub(super) fn form(context: &PageContext, topic: &str) -> Markup {
     }
 }
 
-fn range_label(fields: &Fields) -> String {
+fn range_label(fields: &Fields) -> Markup {
     let preset = PRESETS.iter().find(|(since, _)| *since == fields.text("from"));
-    let readable = |time: &str| time.replacen('T', " ", 1);
+    let shown = |typed: &str, format: &str| match times::absolute(typed) {
+        Some(at) => times::element(at, format),
+        None => html! { (typed) },
+    };
+    let with_zone = |typed: &str| shown(typed, "%F %T\u{a0}UTC");
     match (fields.get("from"), fields.get("to"), preset) {
-        (_, None, Some((_, label))) => (*label).to_owned(),
-        (Some(from), Some(to), _) => {
-            let same_day =
-                from.split_once('T').and_then(|(day, _)| to.strip_prefix(day)?.strip_prefix('T'));
-            format!("{} to {}", readable(from), readable(same_day.unwrap_or(to)))
-        }
-        (None, Some(to), _) => format!("Before {}", readable(to)),
-        (from, None, None) => format!("Since {}", readable(from.unwrap_or_default())),
+        (_, None, Some((_, label))) => html! { (label) },
+        (Some(from), Some(to), _) => html! { (shown(from, "%F %T")) " to " (with_zone(to)) },
+        (None, Some(to), _) => html! { "Before " (with_zone(to)) },
+        (from, None, None) => html! { "Since " (with_zone(from.unwrap_or_default())) },
     }
 }
 
-fn times(context: &PageContext) -> Markup {
+fn time_range(context: &PageContext) -> Markup {
     html! {
         div.fields {
             div.presets.whole { @for (since, label) in PRESETS { button name="since" value=(since) { (label) } } }
-            (context.input("From (UTC)", "from", "2026-01-31T14:30 or -2h"))
-            (context.input("To (UTC)", "to", "now"))
+            (context.time_or_age("From", "from", "2026-01-31T14:30 or -2h"))
+            (context.time_or_age("To", "to", "now"))
             button { "Apply" }
         }
     }
@@ -79,8 +80,9 @@ fn times(context: &PageContext) -> Markup {
 fn options(context: &PageContext) -> Markup {
     html! {
         div.fields {
+            (context.input("Also search these topics", "topics", "web-logs, db-logs"))
             (context.input("Key contains", "key", ""))
-            (context.input("Columns", "columns", "host.name, message"))
+            (context.input("Columns", "columns", "message, host.name"))
             (context.number("Partition", "partition", 0, "all"))
             (context.number("Start at offset", "offset", 0, ""))
             (context.number("Records on a page", "limit", 1, "50"))

@@ -23,7 +23,7 @@ use super::context::{PageContext, PageError};
 use super::ranges::{Extents, Positions, parse_positions, positions_text};
 use super::record_query;
 use super::record_row::rows;
-use super::records::require_read;
+use super::selection::Selection;
 use crate::decode::LISTED_CHARS;
 use crate::search::{PartitionRange, Search};
 
@@ -38,6 +38,8 @@ const LIFETIME: Duration = Duration::from_secs(300);
 struct Tail {
     context: PageContext,
     topic: String,
+    /// The topics when the stream began, which name the partitions in the ids of events.
+    selection: Selection,
     search: Search,
     /// The offsets up to which partitions have been shown.
     positions: Positions,
@@ -59,29 +61,28 @@ pub(super) async fn stream(
     headers: HeaderMap,
     context: PageContext,
 ) -> Result<Response, PageError> {
-    context.begin_query().await?.topic(&topic).await?;
-    require_read(&context, &topic)?;
+    let cluster_query = context.begin_query().await?;
+    let selection = Selection::resolve(&context, &cluster_query, &topic, &context.fields).await?;
     let search = record_query::search(&context.fields, context.broker.wall_time())?;
     let search = Search { newest_first: true, limit: RECORDS, ..search };
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    let positions = parse_positions(last.unwrap_or(context.fields.text("shown")));
+    let positions = parse_positions(&selection, last.unwrap_or(context.fields.text("shown")));
     let credential = credential_of(&context);
-    let tail = Box::new(Tail { context, topic, search, positions, credential });
-    let events = stream::unfold(tail, |mut tail| async move {
-        tokio::time::sleep(PAUSE).await;
-        if credential_of(&tail.context) != tail.credential {
-            return None;
-        }
-        let update = tail.read().await.unwrap_or_else(|PageError(_, reason)| Update {
-            rows: String::new(),
-            skipped: 0,
-            notes: vec![reason],
+    let tail = Box::new(Tail { context, topic, selection, search, positions, credential });
+    let events =
+        stream::unfold(tail, |mut tail| async move {
+            tokio::time::sleep(PAUSE).await;
+            if credential_of(&tail.context) != tail.credential {
+                return None;
+            }
+            let update = Box::pin(tail.read()).await.unwrap_or_else(|PageError(_, reason)| {
+                Update { rows: String::new(), skipped: 0, notes: vec![reason] }
+            });
+            let id = positions_text(&tail.selection, &tail.positions);
+            let event = Event::default().id(id).json_data(update).ok()?;
+            Some((Ok::<_, Infallible>(event), tail))
         });
-        let id = positions_text(&tail.positions);
-        let event = Event::default().id(id).json_data(update).ok()?;
-        Some((Ok::<_, Infallible>(event), tail))
-    });
     let events = events.take_until(tokio::time::sleep(LIFETIME));
     Ok(Sse::new(events).keep_alive(KeepAlive::default()).into_response())
 }
@@ -96,23 +97,24 @@ impl Tail {
     async fn read(&mut self) -> Result<Update, PageError> {
         let cluster_query = self.context.begin_query().await?;
         let fields = &self.context.fields;
-        let topic = cluster_query.topic(&self.topic).await?;
+        // A topic may have got more partitions since.
+        let selection =
+            Selection::resolve(&self.context, &cluster_query, &self.topic, fields).await?;
         let decoder = record_query::decoder(fields, LISTED_CHARS, &self.context.allowance).await?;
-        let Extents { mut ranges, has_gaps } =
-            Extents::list(&cluster_query, &topic, fields).await?;
+        let Extents { mut ranges, has_gaps, .. } =
+            Extents::list(&cluster_query, &selection, fields).await?;
         if !has_gaps {
             cluster_query.drop_broker_notes();
         }
         for PartitionRange { partition, offsets } in &mut ranges {
-            let shown = self.positions.insert(partition.partition, offsets.end);
+            let shown = self.positions.insert(partition.clone(), offsets.end);
             offsets.start = offsets.start.max(shown.unwrap_or(offsets.end));
         }
         let found = self.search.run(&cluster_query, &self.context.allowance, ranges).await;
         let mut skipped: i64 = found.remaining.iter().map(PartitionRange::count).sum();
         let records =
             decoder.decode_all(&cluster_query, &self.context.allowance, found.records).await;
-        let rows =
-            rows(&records, &topic.name, fields, &self.search.filter, &self.context.allowance);
+        let rows = rows(&records, &selection, fields, &self.search.filter, &self.context.allowance);
         let mut notes = cluster_query.notes();
         if found.lacks_headroom || rows.is_err() {
             notes.push(refusal().1);

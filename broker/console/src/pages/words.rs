@@ -1,8 +1,7 @@
-//! Formats counts, lists and times for use in sentences.
+//! Formats counts and lists for use in sentences.
 
 pub(super) use client::wording::{agree, list};
-use jiff::Timestamp;
-use protocol::ids::{TimestampMs, TopicPartition};
+use protocol::ids::TopicPartition;
 
 use super::numbers;
 
@@ -37,15 +36,4 @@ pub(super) fn partitions<'a>(
         0 => Some(names.join(", ")),
         more => Some(format!("{} and {} more", names.join(", "), numbers::whole(more as u64))),
     }
-}
-
-/// Formats a time in UTC, with `strftime`'s notation.
-pub(super) fn utc(at: TimestampMs, format: &str) -> String {
-    Timestamp::from_millisecond(at.get()).unwrap_or_default().strftime(format).to_string()
-}
-
-/// Formats a time to the minute. The date is left out if it is today's.
-pub(super) fn time(at: TimestampMs, now: TimestampMs) -> String {
-    let is_today = utc(at, "%F") == utc(now, "%F");
-    utc(at, if is_today { "%H:%M\u{a0}UTC" } else { "%F %H:%M\u{a0}UTC" })
 }

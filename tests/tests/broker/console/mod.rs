@@ -3,6 +3,7 @@
 mod clients;
 mod overview;
 mod records;
+mod shippers;
 mod viewer;
 
 use std::io::{BufRead, BufReader, Write};

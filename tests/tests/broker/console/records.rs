@@ -67,7 +67,7 @@ async fn a_sent_record_can_be_shown_in_every_format() {
     assert_fails(send("json", "{"), "The value is not JSON");
     assert_fails(send("hex", "0"), "pairs of hexadecimal digits");
 
-    console_client.sees("/topics/t/records", "2 k null a: b");
+    console_client.sees("/topics/t/records", "k null a: b 0 2");
     console_client.sees("/topics/t/records/0/0", "Value JSON { \"id\" : 1 } Headers a b");
     console_client
         .sees("/topics/t/records/0/0?format=hex", "0000 7b 22 69 64 22 3a 31 7d {\"id\":1}");
@@ -150,9 +150,12 @@ async fn log_events_get_columns_and_can_be_filtered_and_downloaded() {
         }
     };
     client.write((0..5_000).map(event)).await.expect("records are written");
-    let headings =
-        between(&console_client.complete("/topics/t/records"), "<th scope=\"col\">", "</th>");
-    assert_eq!(headings[1..], ["host.name", "log.level", "message"]);
+    let headings = between(
+        &console_client.complete("/topics/t/records"),
+        "\"column\" scope=\"col\">",
+        "</th>",
+    );
+    assert_eq!(headings, ["message", "log.level", "host.name"]);
 
     let found = |field: &str, text: &str| {
         search(&console_client, &format!("order=oldest&{field}={}", escape(text))).0

@@ -47,13 +47,25 @@ async fn a_stream_counts_every_committed_match_in_a_time_range_even_out_of_order
         let chart = last["histogram"].as_str().expect("a chart");
         assert!(text(chart).contains("2 error 19 info"), "{chart}");
         assert!(text(chart).contains("; the tallest has 2 records"), "{chart}");
-        assert!(chart.contains("data-from=\"1970-01-01T00:01:40\""), "{chart}");
-        assert!(chart.contains("00:01:40.000: 1 error, 1 info"), "{chart}");
+        assert!(chart.contains("data-from=\"1970-01-01T00:01:40.000Z\""), "{chart}");
+        assert!(chart.contains("00:01:40.000</time>: 1 error, 1 info"), "{chart}");
         let mut paged = search(&console_client, &query).0;
         paged.sort_unstable();
         assert_eq!(paged, Vec::from_iter((100..120).chain([599])), "{order}");
     }
     assert_eq!(console_client.get("/topics/t/search?from=yesterday").status, 400);
+}
+
+#[tokio::test]
+async fn without_a_script_times_are_in_utc_and_say_so() {
+    let (_broker, client, topic, console_client) = start(1).await;
+    client.write([event(&topic, 1, 50_400)]).await.expect("a record");
+    let from = escape("1970-01-01T09:00-05:00");
+    let page = console_client.complete(&format!("/topics/t/records?from={from}"));
+    for shown in ["Since 1970-01-01 14:00:00 UTC", "Time (UTC)", "1970-01-01 14:00:00.000 n=1;"] {
+        assert!(text(&page).contains(shown), "{shown}: {page}");
+    }
+    assert!(page.contains("name=\"from\" value=\"1970-01-01T14:00:00\""), "{page}");
 }
 
 #[tokio::test]
@@ -97,7 +109,7 @@ async fn a_huge_value_is_not_searched_for_the_usual_columns() {
     let huge = format!(r#"{{"service":"{}","message":"m"}}"#, "x".repeat(100_000));
     client.write([Record::new(topic.clone(), huge), event(&topic, 1, 1)]).await.expect("records");
     let page = console_client.complete("/topics/t/records");
-    assert_eq!(between(&page, "data-columns=\"", "\""), ["log.level,message"]);
+    assert_eq!(between(&page, "data-columns=\"", "\""), ["message,log.level"]);
 }
 
 #[tokio::test]
@@ -145,7 +157,7 @@ async fn rows_have_levels_and_marks_and_a_click_changes_the_filter() {
     let page = console_client.complete("/topics/t/records?order=oldest");
     assert_eq!(between(&page, "<tr data-level=\"", "\""), ["error", "warning", "debug"]);
     let page = console_client.complete("/topics/t/records?value=%3Cb%3E&where=log.level~rro");
-    assert_eq!(between(&page, "<mark>", "</mark>"), ["RRO", "&lt;b&gt;", "RRO", "&lt;b&gt;"]);
+    assert_eq!(between(&page, "<mark>", "</mark>"), ["&lt;b&gt;", "RRO", "&lt;b&gt;", "RRO"]);
     assert!(!page.contains("<b>done"), "{page}");
 
     let target = |query: &str| {

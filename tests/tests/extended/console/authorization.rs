@@ -179,6 +179,17 @@ fn a_user_who_may_only_read_a_topic_searches_it_and_learns_nothing_else() {
             assert_eq!(ada.get(&format!("/topics/{hidden}/{path}")).status, 403, "{hidden} {path}");
         }
     }
+    secured.run("acl create --allow ada --operation describe --topic secret");
+    for hidden in ["secret", "missing"] {
+        for path in ["search", "values", "tail", "download"] {
+            let page = ada.get(&format!("/topics/logs/{path}?top=a&topics={hidden}"));
+            assert_eq!(page.status, 403, "{hidden} {path}");
+        }
+    }
+    let page = ada.sees("/topics/logs/records?topics=secret", "READ on the topic secret");
+    assert!(!page.contains("a record"), "{page}");
+    ada.sees("/topics/logs/values?top=a", "1 without this field");
+    assert_eq!(ada.get("/times.js").status, 200);
     for (path, target) in
         [("/", "/records"), ("/topics", "/records"), ("/topics/logs", "/topics/logs/records")]
     {

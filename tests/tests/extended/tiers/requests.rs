@@ -1,7 +1,9 @@
 //! Each request to a store has a price, so their number for a known load must not grow.
 
 use client::producer::Record;
-use sapwood_tests::fixtures::tiers::TempStore;
+use protocol::ids::TimestampMs;
+use sapwood_tests::fixtures::console_client::ConsoleClient;
+use sapwood_tests::fixtures::tiers::{EARLIEST_LOCAL, TempStore};
 use sapwood_tests::process::wait;
 use sapwood_tests::test_client::partitions_of;
 
@@ -65,6 +67,42 @@ async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_not
     // The cache serves the next reader.
     log.assert_has(0..HISTORY).await;
     assert_at_most([0, 0, 1, 0], requests(&tiered), &mut counted);
+}
+
+#[tokio::test]
+async fn a_search_of_one_hour_in_the_console_reads_little_of_the_month_after_it() {
+    const HOUR_MS: i64 = 3_600_000;
+    const PER_HOUR: i64 = 30;
+    const RECORDS: i64 = 30 * 24 * PER_HOUR;
+    let folder = TempStore::create();
+    let tiered = Tiered::start(&folder);
+    let log = &tiered.log;
+    log.create("-p 1 -c remote.storage.enable=true -c retention.ms=-1");
+    let began_ms = wait::wall_ms() - 31 * 24 * HOUR_MS;
+    let client = log.client();
+    let record = |n: i64| {
+        let time = TimestampMs(began_ms + n * HOUR_MS / PER_HOUR);
+        Record::new(Log::topic(), "x".repeat(1000)).timestamp(time)
+    };
+    for day in 0..30 {
+        let numbers = day * 24 * PER_HOUR..(day + 1) * 24 * PER_HOUR;
+        client.write(numbers.map(record)).await.expect("the records of a day");
+    }
+    log.run("topic alter logs -c local.retention.ms=1h");
+    log.await_offset(EARLIEST_LOCAL, RECORDS);
+
+    let before = tiered.metric("fetch_bytes_total");
+    let console_client = ConsoleClient { address: tiered.http, headers: String::new() };
+    let range = format!("from={}&to={}", began_ms + 48 * HOUR_MS, began_ms + 49 * HOUR_MS);
+    let page = console_client.complete(&format!("/topics/logs/records?{range}"));
+    assert!(page.contains("data-stops-early>"), "{page}");
+    let lines = console_client.complete(&format!("/topics/logs/search?{range}"));
+    assert!(lines.contains("\"summary\":\"30 matches"), "{lines}");
+    let file = console_client.complete(&format!("/topics/logs/download?{range}"));
+    assert_eq!(file.lines().count(), 30);
+    let read = tiered.metric("fetch_bytes_total") - before;
+    let stored: u64 = folder.remote_segments().iter().map(|segment| segment.bytes).sum();
+    assert!(read < stored / 3, "{read} bytes of {stored}");
 }
 
 #[tokio::test]

@@ -13,7 +13,8 @@ use client::health::{Condition, NodeFacts, Outage, UnavailableBroker, Voter, bro
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use self::effects::Effects;
-use super::words::{self, agree, count};
+use super::times;
+use super::words::{agree, count};
 use crate::condition::UnhealthyPartition;
 use crate::report::LogDir;
 use crate::snapshot::{ClusterSnapshot, Member, Status};
@@ -304,7 +305,7 @@ fn node_facts(snapshot: &ClusterSnapshot) -> NodeFacts {
                     && member.status != Status::Unresponsive
                     && !member.has_timed_out,
                 responds: member.status == Status::Fenced,
-                fenced_since: since.map(|at| words::time(at, snapshot.taken)),
+                fenced_since: since.map(times::in_words),
             });
         }
     }

@@ -67,13 +67,11 @@ fn a_dead_broker_is_one_finding_that_begins_with_the_partitions_that_reject_writ
     add_unhealthy(&mut snapshot, "__consumer_offsets", 50, Condition::UnderReplicated, 3);
     add_unhealthy(&mut snapshot, "orders", 1, Condition::UnderReplicated, 3);
     add_unhealthy(&mut snapshot, "old-audit", 3, Condition::Offline, 3);
-    let expected = "Critical: Broker 3 (three:9093, rack c) has been down since 04:04 UTC. \
+    let expected = "Critical: Broker 3 (three:9093, rack c) has been down since 1970-01-01 04:04 UTC. \
         3 partitions are offline and reject reads and writes: old-audit-0, -1, -2. \
         51 partitions are under-replicated, but accept writes: orders-0, __consumer_offsets-0, -1, -2, -3, -4, -5 and 44 more. \
         Start broker 3. If it is running, check its log and the network.";
     assert_eq!(read(&snapshot), [expected]);
-    snapshot.taken = TimestampMs(86_400_000);
-    assert!(read(&snapshot)[0].contains("since 1970-01-01 04:04 UTC."));
 }
 
 #[test]
