@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use protocol::batch::{BatchHeader, batches};
+use protocol::batch::{BatchHeader, RecordBatch, batches};
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::PartitionData;
@@ -98,6 +98,21 @@ impl Peek {
             return Err(Error::refused(operation, ErrorCode::OffsetNotAvailable, Some(reason)));
         }
         Ok(BatchHeader::read(&records).ok())
+    }
+
+    /// Returns up to `bytes_max` of batches as they are stored, whatever the state of their
+    /// transactions. The first one contains `from`, and is returned even if it is larger.
+    #[boxed]
+    pub async fn stored_batches(
+        cluster: &Cluster,
+        partition: &TopicPartition,
+        from: Offset,
+        bytes_max: i32,
+    ) -> Result<Vec<RecordBatch>, Error> {
+        let isolation = Isolation::ReadUncommitted;
+        let (data, _) =
+            fetch(cluster, partition, from, bytes_max, isolation, Duration::ZERO).await?;
+        Ok(batches(data.records.unwrap_or_default()).map_while(Result::ok).collect())
     }
 
     /// Makes the iteration pause before a batch that decompresses to more than this many bytes, so

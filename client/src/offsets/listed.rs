@@ -26,6 +26,8 @@ pub enum OffsetAt {
     Timestamp(TimestampMs),
     /// The offset of the record with the highest timestamp (KIP-734).
     MaxTimestamp,
+    /// The first offset on the leader's disk. Earlier ones are only in an object store (KIP-405).
+    LocalStart,
 }
 
 impl OffsetAt {
@@ -34,6 +36,7 @@ impl OffsetAt {
             Self::End => -1,
             Self::Start => -2,
             Self::MaxTimestamp => -3,
+            Self::LocalStart => -4,
             Self::Timestamp(at) => at.get(),
         }
     }

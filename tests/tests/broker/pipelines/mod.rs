@@ -1,6 +1,7 @@
 //! The tasks of a log pipeline's operator, done through the command line.
 
 mod clients;
+mod compression;
 mod health_report;
 mod lag;
 mod limits;

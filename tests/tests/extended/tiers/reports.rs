@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::SocketAddr;
 
+use client::producer::Record;
 use sapwood_tests::fixtures::tiers::TempStore;
 use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, wait};
 use serde_json::Value;
@@ -161,4 +162,22 @@ fn a_plan_compares_the_prices_with_and_without_a_store() {
     // 3 × 0.139 TB × $80 + 39.7 TB × $23 + 1.07 million × $5, and $5 for the checks
     assert_eq!(value("price_with_store"), Some(958));
     assert!(printed.err.contains("the prices are assumptions"), "{}", printed.err);
+}
+
+#[tokio::test]
+async fn the_advice_on_compression_reads_nothing_from_the_store() {
+    let folder = TempStore::create();
+    let tiered = Tiered::with_history(&folder);
+    // The newest batch is too small for a sample, and the disk has only five records before it.
+    for (count, bytes) in [(5, 900_000), (1, 10)] {
+        let records = std::iter::repeat_n(Record::new(Log::topic(), vec![b'x'; bytes]), count);
+        tiered.log.client().write(records).await.expect("they are written");
+    }
+    // Backups read from the store too, but only the reads of clients pass through the cache.
+    let reads = || tiered.metric("cache_hits_total") + tiered.metric("cache_misses_total");
+    let before = reads();
+    assert_eq!(findings(&tiered.log, "compression of topic").len(), 1);
+    assert_eq!(reads(), before);
+    tiered.log.fetch(HISTORY - 1);
+    assert!(reads() > before);
 }

@@ -10,6 +10,7 @@ use super::{disks, pipelines, queues, risks, store, transactions};
 use crate::commands::cluster::cause;
 use crate::commands::cluster::checks::{self, Check};
 use crate::commands::cluster::snapshot::{ClusterSnapshot, Unreachable, responsive_admin};
+use crate::commands::topic::compression;
 
 /// The APIs that producers and consumers need.
 const REQUIRED_APIS: &[ApiKey] = &[
@@ -57,7 +58,8 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
         return (causes, findings);
     }
     findings.extend(checks::of_nodes(&snapshot).into_iter().map(finding));
-    findings.extend(disks::all(&admin, &snapshot).await);
+    let (of_disks, replicas) = disks::all(&admin, &snapshot).await;
+    findings.extend(of_disks);
     findings.extend(Box::pin(store::all(&admin, &snapshot)).await);
     match checks::of_partitions(&admin, &snapshot).await {
         Ok(checks) => findings.extend(checks.into_iter().map(finding)),
@@ -71,6 +73,8 @@ pub(super) async fn all(cluster: &Cluster) -> (Vec<Finding>, Vec<Finding>) {
     findings.push(transactions::hanging(&admin, &snapshot, probes_passed).await);
     if probes_passed && snapshot.unreachable.is_empty() {
         findings.extend(queues::all(&admin).await);
+        let savings = compression::savings(&admin, &replicas).await;
+        findings.extend(savings.into_iter().map(Finding::from));
     }
     (causes, findings)
 }

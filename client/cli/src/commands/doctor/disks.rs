@@ -11,25 +11,38 @@ use crate::commands::cluster::checks;
 use crate::commands::cluster::snapshot::ClusterSnapshot;
 use crate::commands::placement;
 
-/// Checks each log directory of each broker that responds.
-pub(super) async fn all(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
+/// Checks each log directory of each broker that responds. Also returns the replicas in them.
+pub(super) async fn all(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+) -> (Vec<Finding>, Vec<LogDirPartition>) {
     let requests = snapshot.responding().map(async |one| (one.id, admin.log_dirs_on(one.id).await));
     let mut findings = Vec::new();
+    let mut replicas = Vec::new();
     for (broker, dirs) in join_all(requests).await {
-        let reserve = if dirs.is_ok() { placement::reserve(admin, broker).await } else { 0 };
-        match dirs {
-            Ok(dirs) => findings.extend(dirs.into_iter().flat_map(|(path, dir)| match dir {
-                Ok(dir) => [vec![capacity(broker, &dir, reserve)], lost(broker, &dir)].concat(),
-                Err(error) => {
-                    vec![Finding::error(Disk::subject(broker, &path), error.to_string(), None)]
-                }
-            })),
+        let dirs = match dirs {
+            Ok(dirs) => dirs,
             Err(error) => {
                 findings.push(Finding::failed(&format!("log dirs of broker {broker}"), &error));
+                continue;
+            }
+        };
+        let reserve = placement::reserve(admin, broker).await;
+        for (path, dir) in dirs {
+            match dir {
+                Ok(dir) => {
+                    findings.push(capacity(broker, &dir, reserve));
+                    findings.extend(lost(broker, &dir));
+                    replicas.extend(dir.partitions);
+                }
+                Err(error) => {
+                    let check = Disk::subject(broker, &path);
+                    findings.push(Finding::error(check, error.to_string(), None));
+                }
             }
         }
     }
-    findings
+    (findings, replicas)
 }
 
 /// Checks the free space and the saturation of a log directory that is online.

@@ -3,6 +3,8 @@
 use client::health::{self, Severity};
 use client::warnings::Warning;
 
+use crate::commands::topic::compression::Saving;
+
 /// The detail of a passed check that has nothing to add to its name.
 pub(super) const PASSED: &str = "yes";
 
@@ -88,5 +90,12 @@ impl From<Warning> for Finding {
     fn from(Warning { subject, detail, advice, is_critical }: Warning) -> Self {
         let status = if is_critical { CheckStatus::Error } else { CheckStatus::Warning };
         Self { status, ..Self::warning(subject, detail, advice) }
+    }
+}
+
+impl From<Saving> for Finding {
+    /// Creates a note, which changes no exit code.
+    fn from(Saving { subject, detail, advice }: Saving) -> Self {
+        Self { advice: Some(advice), ..Self::ok(subject, detail) }
     }
 }

@@ -4,6 +4,7 @@ pub(super) mod add_partitions;
 mod alter;
 mod assignment;
 mod candidates;
+pub(super) mod compression;
 mod config;
 mod consume;
 mod create;

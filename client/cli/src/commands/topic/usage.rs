@@ -8,11 +8,13 @@ use protocol::extension::PartitionUploads;
 use protocol::ids::{NodeId, TopicName};
 use regex::Regex;
 
+use super::compression::{self, Saving};
 use super::facts::{self, Replica};
 use super::uploads;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
-use crate::output::{Cell, Column, Listing, OutputArgs};
+use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat};
+use crate::terminal::{is_quiet, print_note};
 
 /// The arguments of `sapwood topic usage`.
 #[derive(Debug, Args)]
@@ -69,6 +71,16 @@ impl Usage {
             by_topic(&replicas, uploaded)
         };
         self.output.print(out, &listing)?;
+        // A script that polls the sizes should not read records.
+        let is_table = matches!(self.output.format, OutputFormat::Table | OutputFormat::Wide);
+        if is_table && !is_quiet() {
+            out.flush()?;
+            let on_disk = Vec::from_iter(replicas.into_iter().map(|replica| replica.on_disk));
+            for saving in compression::savings(&admin, &on_disk).await {
+                let Saving { subject, detail, advice } = saving;
+                print_note(format!("note: {subject}: {detail}\n  try: {advice}"));
+            }
+        }
         outcome.done()
     }
 }
