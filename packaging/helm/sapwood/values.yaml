@@ -70,7 +70,8 @@ restore:
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 
-# The label of the node that becomes broker.rack. If it is empty, the brokers have no racks.
+# The label of the node that becomes broker.rack. Consumers that set client.rack then read from a replica in their own
+# rack. If it is empty, the brokers have no racks.
 rackLabel: topology.kubernetes.io/zone
 # `required` never puts two brokers on one node, and `preferred` does so if there are too few nodes.
 antiAffinity: preferred

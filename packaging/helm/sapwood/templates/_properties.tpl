@@ -34,6 +34,9 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- if gt (int .Values.controllers) 1 }}
   {{- $config = dict "default.replication.factor" 3 "min.insync.replicas" 2 }}
 {{- end }}
+{{- if .Values.rackLabel }}
+  {{- $_ := set $config "replica.selector.class" "org.apache.kafka.common.replica.RackAwareReplicaSelector" }}
+{{- end }}
 {{- range $key, $value := pick .Values.objectStore "url" "endpoint" "region" }}
   {{- if $value }}{{ $_ := set $config (print "remote.store." $key) $value }}{{ end }}
 {{- end }}

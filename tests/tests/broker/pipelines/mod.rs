@@ -5,6 +5,7 @@ mod compression;
 mod health_report;
 mod lag;
 mod limits;
+mod prices;
 mod trim;
 mod undelete;
 

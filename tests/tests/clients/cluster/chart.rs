@@ -72,6 +72,8 @@ fn the_chart_renders_valid_configurations() {
                 .replace("%{node-port}", "30000")
                 .replace("%{node-address}", "192.0.2.1")
                 .replace("%{load-balancer}", "192.0.2.1");
+            let has_racks = !values.ends_with("rackLabel=");
+            assert_eq!(template.contains("RackAwareReplicaSelector"), has_racks, "{values}");
             fs::write(dir.path().join(name), template).expect("a file");
             sapwood(&format!(
                 "kubernetes prepare --pod sapwood-{pod} --node node --controllers 1 --templates . --output server.properties"

@@ -2,20 +2,25 @@
 //! docs/operating/capacity.md explains the figures.
 
 mod store;
+mod zones;
 
 use std::io::Write;
 
-use clap::{Args, value_parser};
+use clap::{ArgGroup, Args, value_parser};
 use client::quantity::scaled;
 use client::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
 
-use self::store::{ASSUMPTIONS, StoreArgs};
+use self::store::StoreArgs;
+use self::zones::ZoneArgs;
 use crate::args::DurationArg;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
 use crate::terminal::print_note;
 
 const MIB: f64 = 1024.0 * 1024.0;
+/// The unit in which storage and traffic are sold.
+const TB: f64 = 1e12;
+const MONTH_SECONDS: f64 = 30.0 * 86_400.0;
 /// The bytes that the batch format adds to a typical record.
 const RECORD_OVERHEAD_BYTES: f64 = 10.0;
 /// The write rate of a partition that one consumer can usually keep up with.
@@ -49,6 +54,7 @@ const WRITE_BYTES: f64 = 256.0 * 1024.0;
 
 /// The arguments of `sapwood cluster plan`.
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("priced").multiple(true).args(["has_store", "zones"]))]
 pub struct Plan {
     /// Records that producers write per second, such as 5000 or 1.5M
     #[arg(long, value_name = "RATE", value_parser = positive)]
@@ -76,8 +82,13 @@ pub struct Plan {
     /// brokers]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
     partitions: Option<u32>,
+    /// Assumed price of a TB of disk for a month
+    #[arg(long, value_name = "DOLLARS", default_value = "80", value_parser = positive, requires = "priced")]
+    disk_price: f64,
     #[command(flatten)]
     store: StoreArgs,
+    #[command(flatten)]
+    traffic: ZoneArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -100,11 +111,25 @@ impl Plan {
             );
             return Err(Failure::usage(what).advise("raise --brokers, or lower --replicas"));
         }
+        if let Some(zones) = self.traffic.zones.filter(|zones| brokers < *zones) {
+            let what = format!("{zones} zones need at least {zones} brokers");
+            return Err(Failure::usage(what).advise("raise --brokers, or lower --zones"));
+        }
         let mut calculation = SizingSteps::default();
         let cluster = self.totals(&mut calculation, brokers);
         let replicas = self.per_broker(&mut calculation, &cluster);
-        if self.store.has_store {
-            self.with_store(&mut calculation, &cluster, brokers)?;
+        let price_with_store = if self.store.has_store {
+            Some(self.with_store(&mut calculation, &cluster, brokers)?)
+        } else {
+            None
+        };
+        if let Some(zones) = self.traffic.zones {
+            let storage = price_with_store.unwrap_or_else(|| {
+                let (disk, _) = cluster.disk_for(cluster.stored);
+                let (price, formula) = self.price_of_disks(disk, brokers);
+                calculation.step("price_of_disks", Unit::Dollars.of(price), formula)
+            });
+            self.with_zones(&mut calculation, cluster.write, storage, zones);
         }
         if calculation.steps.iter().any(|step| step.amount.value >= i64::MAX as f64) {
             return Err(Failure::usage("the workload needs more than 8 EiB")
@@ -112,9 +137,7 @@ impl Plan {
         }
         self.output.print(out, &calculation.listing())?;
         out.flush()?;
-        if self.store.has_store {
-            print_note(ASSUMPTIONS);
-        }
+        self.print_assumptions();
         let facts = Facts {
             brokers: brokers.into(),
             defaults: Some(Replication { factor: self.replicas.into(), min_in_sync: None }),
@@ -125,6 +148,33 @@ impl Plan {
             print_note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
         }
         Ok(())
+    }
+
+    /// Says what the prices leave out, if the plan has any.
+    fn print_assumptions(&self) {
+        let (left_out, flags) = match (self.store.has_store, self.traffic.zones.is_some()) {
+            (false, false) => return,
+            (true, false) => (
+                "machines and the traffic that --zones adds",
+                "--disk-price, --store-price and --request-price",
+            ),
+            (false, true) => ("machines", "--disk-price and --zone-price"),
+            (true, true) => {
+                ("machines", "--disk-price, --store-price, --request-price and --zone-price")
+            }
+        };
+        print_note(format!(
+            "note: the prices are assumptions, and leave out {left_out}\n  try: pass your own with {flags}"
+        ));
+    }
+
+    /// Returns the monthly price in dollars if each broker has this disk, and its formula.
+    fn price_of_disks(&self, disk: Amount, brokers: u16) -> (f64, String) {
+        let price = self.disk_price;
+        (
+            disk.value * f64::from(brokers) / TB * price,
+            format!("{disk} × {} × ${price}/TB", counted(brokers.into(), "broker")),
+        )
     }
 
     /// Computes the figures of the whole cluster.

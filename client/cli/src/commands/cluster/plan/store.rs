@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{Amount, MIB, Plan, SEGMENT_BYTES, SizingSteps, Totals, Unit, positive};
+use super::{
+    Amount, MIB, MONTH_SECONDS, Plan, SEGMENT_BYTES, SizingSteps, TB, Totals, Unit, positive,
+};
 use crate::args::DurationArg;
 use crate::failure::Failure;
-use crate::output::counted;
 
 const HOUR_SECONDS: f64 = 3_600.0;
 const DAY_SECONDS: f64 = 86_400.0;
-const MONTH_SECONDS: f64 = 30.0 * DAY_SECONDS;
-/// The unit in which storage is sold.
-const TB: f64 = 1e12;
 /// The default of `remote.object.bytes`.
 const REMOTE_SEGMENT_BYTES: f64 = 32.0 * MIB;
 /// The default of `remote.backup.interval.ms`.
@@ -25,10 +23,6 @@ const PAGE_OBJECTS: f64 = 1_000.0;
 /// The reads that cost as much as one request that writes or lists, at all three clouds.
 const READS_PER_WRITE: f64 = 12.5;
 
-/// The note below a plan with prices.
-pub(super) const ASSUMPTIONS: &str = "note: the prices are assumptions, and leave out machines and traffic\n  \
-     try: pass your own with --disk-price, --store-price and --request-price";
-
 /// The arguments for an object store.
 #[derive(Debug, Args)]
 pub(super) struct StoreArgs {
@@ -38,9 +32,6 @@ pub(super) struct StoreArgs {
     /// Time for which records also stay on the disks, such as 6h [default: the retention]
     #[arg(long, value_name = "TIME", requires = "has_store")]
     local_retention: Option<DurationArg>,
-    /// Assumed price of a TB of disk for a month
-    #[arg(long, value_name = "DOLLARS", default_value = "80", value_parser = positive, requires = "has_store")]
-    disk_price: f64,
     /// Assumed price of a TB in the store for a month
     #[arg(long, value_name = "DOLLARS", default_value = "23", value_parser = positive, requires = "has_store")]
     store_price: f64,
@@ -50,14 +41,15 @@ pub(super) struct StoreArgs {
 }
 
 impl Plan {
-    /// Computes the figures with a store, and the prices with and without it.
+    /// Computes the figures with a store, and the prices with and without it. Returns the price
+    /// with it.
     pub(super) fn with_store(
         &self,
         calculation: &mut SizingSteps,
         totals: &Totals,
         brokers: u16,
-    ) -> Result<(), Failure> {
-        let StoreArgs { disk_price, store_price, request_price, .. } = self.store;
+    ) -> Result<Amount, Failure> {
+        let StoreArgs { store_price, request_price, .. } = self.store;
         let local_retention =
             self.store.local_retention.as_ref().map(|local_retention| local_retention.0);
         if local_retention.is_some_and(|local_retention| local_retention > self.retention.0) {
@@ -77,19 +69,15 @@ impl Plan {
         );
         let requests = requests(calculation, totals, brokers, local_retention);
         let checks = self.checks(calculation, totals, local_retention);
-        let price_of = |disk: Amount| disk.value * f64::from(brokers) / TB * disk_price;
-        let each = format!("{} × ${disk_price}/TB", counted(brokers.into(), "broker"));
-        calculation.step(
-            "price_without_store",
-            Unit::Dollars.of(price_of(whole_disk)),
-            format!("{whole_disk} × {each} (an assumed price)"),
-        );
-        calculation.step(
+        let (price, formula) = self.price_of_disks(whole_disk, brokers);
+        let formula = format!("{formula} (an assumed price)");
+        calculation.step("price_without_store", Unit::Dollars.of(price), formula);
+        let (price, formula) = self.price_of_disks(disk, brokers);
+        Ok(calculation.step(
             "price_with_store",
-            Unit::Dollars.of(price_of(disk) + remote.value / TB * store_price + (requests.value + checks.value) / 1e6 * request_price),
-            format!("{disk} × {each} + {remote} × ${store_price}/TB + ({requests} + {checks}) × ${request_price}/million (assumed prices)"),
-        );
-        Ok(())
+            Unit::Dollars.of(price + remote.value / TB * store_price + (requests.value + checks.value) / 1e6 * request_price),
+            format!("{formula} + {remote} × ${store_price}/TB + ({requests} + {checks}) × ${request_price}/million (assumed prices)"),
+        ))
     }
 
     /// Computes the monthly cost of checking the store, as a number of requests that write or list.
