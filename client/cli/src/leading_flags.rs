@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn invalid_lines_are_not_changed() {
         for line in
-            ["topci list -b h:1", "--sizes topic list", "topic --help", "-- topic list", "-"]
+            ["topci list -b h:1", "--internal topic list", "topic --help", "-- topic list", "-"]
         {
             assert_eq!(moved(line), line);
         }

@@ -75,7 +75,7 @@ const COMMANDS: &[&str] = &[
     "topic config get TOPIC retention.ms",
     "topic config list TOPIC",
     "topic describe TOPIC",
-    "topic list --sizes",
+    "topic list",
     "topic list --deleted",
     "topic offsets TOPIC --time max-timestamp",
     "topic usage --partitions",
@@ -277,7 +277,7 @@ fn a_narrow_table_keeps_names_apart_and_says_what_it_hides() {
     let topics = fixture.show("topic list", 80);
     let text = topics.contents();
     assert!(text.contains("europe") && text.contains("america"), "{text}");
-    assert!(text.ends_with("-o wide shows the full names"), "{text}");
+    assert!(text.ends_with("-o wide shows the full names, and: out/s"), "{text}");
     assert!(fixture.show("topic list -o wide", 120).contents().contains(AMERICA));
 
     let lag = fixture.show("group describe NAME", 80);

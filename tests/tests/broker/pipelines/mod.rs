@@ -11,6 +11,8 @@ mod undelete;
 
 use client::producer::Record;
 use protocol::ids::TimestampMs;
+use sapwood_tests::fixtures::acls::enable_acls;
+use sapwood_tests::fixtures::logins::{login, with};
 use sapwood_tests::fixtures::pipeline::{LIMIT, Pipeline, assert_has, name};
 use sapwood_tests::process::wait;
 
@@ -58,4 +60,22 @@ async fn a_group_that_reads_up_to_a_time_keeps_the_later_records() {
     assert_has(&pipeline.fail("topic consume logs -g g --to -1h"), "-o :@TIME");
     assert_eq!(pipeline.run("topic consume logs -g g -o :@-1h"), "old\n");
     assert_eq!(pipeline.run("topic consume logs -g g -e"), "new\n");
+}
+
+#[tokio::test]
+async fn the_list_of_topics_has_sizes_and_rates_for_users_who_may_describe_the_cluster() {
+    let mut address = String::new();
+    let pipeline = Pipeline::start_with(|properties| address = enable_acls(properties));
+    pipeline.run("topic create idle logs -p 2");
+    pipeline.write("logs", 10, 10_000).await;
+    let rows = pipeline.rows("topic list");
+    assert_eq!([&rows[0]["size_bytes"], &rows[0]["in_bytes_s"]], [0, 0]);
+    assert_eq!(rows[1]["size_bytes"], pipeline.rows("topic usage logs")[0]["size_bytes"]);
+    assert!(rows[1]["in_bytes_s"].as_i64() > Some(0), "{rows:?}");
+    assert_eq!(rows[1]["out_bytes_s"], 0);
+
+    pipeline.run("user create ada --password hers");
+    pipeline.run("acl create --allow ada --operation describe --topic logs");
+    let output = with(&login(&address, "PLAIN", "ada", "hers"), &["topic", "list", "--no-headers"]);
+    assert_eq!((output.code, &*output.out, &*output.err), (Some(0), "logs  2  1  -  -  -\n", ""));
 }

@@ -157,19 +157,6 @@ pub(super) fn affected<'a>(groups: impl Iterator<Item = &'a String>, effect: &st
     }
 }
 
-/// Returns the size of each topic on disk. Records errors from individual brokers and directories
-/// in `outcome`.
-pub(crate) async fn sizes(
-    admin: &Admin,
-    outcome: &mut Outcome,
-) -> Result<BTreeMap<TopicName, i64>, Error> {
-    let mut sizes = BTreeMap::new();
-    for replica in replicas(admin, outcome).await? {
-        *sizes.entry(replica.on_disk.partition.topic).or_default() += replica.on_disk.size_bytes;
-    }
-    Ok(sizes)
-}
-
 /// A replica and its location.
 #[derive(Debug)]
 pub(crate) struct Replica {

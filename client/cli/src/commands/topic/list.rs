@@ -1,6 +1,6 @@
-//! `sapwood topic list`: lists the topics.
+//! `sapwood topic list`: lists the topics, with their sizes and rates.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use clap::Args;
@@ -10,9 +10,10 @@ use client::health::Replicas;
 use protocol::ids::TopicName;
 use regex::Regex;
 
-use super::facts::{self, Reassignments, TopicConfigs};
+use super::facts::{Reassignments, TopicConfigs};
+use super::loads::Loads;
 use crate::brokers::BrokerArgs;
-use crate::failure::{Failure, Outcome};
+use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, Tone};
 
 /// The arguments of `sapwood topic list`.
@@ -25,11 +26,8 @@ pub struct List {
     #[arg(short, long)]
     internal: bool,
     /// List the deleted topics that can be undeleted instead
-    #[arg(long, conflicts_with_all = ["internal", "sizes", "with_overrides", "under_replicated", "unavailable", "under_min_isr", "at_min_isr"])]
+    #[arg(long, conflicts_with_all = ["internal", "with_overrides", "under_replicated", "unavailable", "under_min_isr", "at_min_isr"])]
     deleted: bool,
-    /// Show the size of each topic on disk, over all replicas
-    #[arg(long)]
-    sizes: bool,
     /// Only topics with their own settings
     #[arg(long)]
     with_overrides: bool,
@@ -56,14 +54,9 @@ const COLUMNS: &[Column] = &[
     Column::text("name"),
     Column::number("partitions"),
     Column::number("replicas"),
-    Column::text("internal").wide(),
-    Column::text("id").wide(),
-];
-const WITH_SIZES: &[Column] = &[
-    Column::text("name"),
-    Column::number("partitions"),
-    Column::number("replicas"),
     Column::number("size_bytes"),
+    Column::number("in_bytes_s"),
+    Column::number("out_bytes_s").minor(),
     Column::text("internal").wide(),
     Column::text("id").wide(),
 ];
@@ -85,14 +78,16 @@ impl List {
         };
         let topics: Vec<&Topic> = view.topics.values().map(AsRef::as_ref).filter(named).collect();
         let topics = self.filter(&admin, topics).await?;
-        let mut outcome = Outcome::default();
-        let sizes = if self.sizes { Some(facts::sizes(&admin, &mut outcome).await?) } else { None };
-        let mut listing = Listing::new(if self.sizes { WITH_SIZES } else { COLUMNS });
-        for topic in topics.iter() {
-            listing.row(row(topic, sizes.as_ref()));
+        let loads = if self.output.is_names() || topics.is_empty() {
+            Loads::default()
+        } else {
+            Loads::fetch(&admin, &view).await
+        };
+        let mut listing = Listing::new(COLUMNS);
+        for topic in topics {
+            listing.row(row(topic, &loads));
         }
-        self.output.print(out, &listing)?;
-        outcome.done()
+        Ok(self.output.print(out, &listing)?)
     }
 
     /// Returns the topics that the options select. Settings are only fetched if they are needed.
@@ -132,18 +127,18 @@ impl List {
     }
 }
 
-fn row(topic: &Topic, sizes: Option<&BTreeMap<TopicName, i64>>) -> Vec<Cell> {
-    let mut row = vec![
+fn row(topic: &Topic, loads: &Loads) -> [Cell; 8] {
+    let traffic = loads.traffic(topic);
+    [
         (&topic.name).into(),
         partitions(topic),
         replicas(topic).into(),
+        Cell::bytes(loads.size_bytes(topic)),
+        Cell::bytes(traffic.map(|traffic| traffic.bytes_in.cast_signed())),
+        Cell::bytes(traffic.map(|traffic| traffic.bytes_out.cast_signed())),
         topic.internal.into(),
         topic.id.to_string().into(),
-    ];
-    if let Some(sizes) = sizes {
-        row.insert(3, Cell::bytes(Some(sizes.get(&topic.name).copied().unwrap_or(0))));
-    }
-    row
+    ]
 }
 
 /// Returns the number of partitions. A terminal also shows how many have no leader.

@@ -18,6 +18,7 @@ pub(crate) mod facts;
 mod index;
 mod list;
 mod load;
+mod loads;
 mod offsets;
 mod produce;
 mod remaining;
