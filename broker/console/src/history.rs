@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::extension::{TrafficHistory, TrafficPeriod};
 use serde::{Deserialize, Serialize};
 
 /// The interval between samples.
@@ -149,6 +150,24 @@ impl Series {
         self.points.iter().copied().chain([self.now]).collect()
     }
 
+    /// Returns the periods of the last hour, the newest first. That one covers the `seconds` since
+    /// the last point.
+    fn periods(&self, seconds: f32) -> Vec<TrafficPeriod> {
+        let period = |seconds: f32, rates: Rates| TrafficPeriod {
+            duration_ms: (seconds * 1000.0) as i32,
+            bytes_in: rates.bytes_in as i64,
+            bytes_out: rates.bytes_out as i64,
+        };
+        let mut periods = Vec::with_capacity(self.points.len() + 1);
+        if seconds > 0.0 {
+            periods.push(period(seconds, Rates::between(self.at_last_point, self.last, seconds)));
+        }
+        for rates in self.points.iter().rev() {
+            periods.push(period(POINT.as_secs_f32(), *rates));
+        }
+        periods
+    }
+
     /// Returns one of the rates over the last hour, oldest first.
     pub(crate) fn points(&self, select: impl Fn(&Rates) -> f32) -> Vec<f32> {
         self.points.iter().map(select).collect()
@@ -251,6 +270,21 @@ impl History {
     pub(crate) fn busy_topics(&self) -> BTreeMap<Arc<str>, Rates> {
         let rates = |name: &Arc<str>| Some((Arc::clone(name), self.topics.get(name)?.now));
         self.changed.iter().filter_map(rates).filter(|(_, now)| *now != Rates::default()).collect()
+    }
+
+    /// Returns the history of the whole broker, and of those of the topics that had any traffic.
+    pub(crate) fn describe(&self, topics: &[String]) -> Vec<TrafficHistory> {
+        let history = |topic: &str, series: &Series| TrafficHistory {
+            topic: topic.to_owned(),
+            periods: series.periods(self.seconds_since_point),
+        };
+        let mut histories = vec![history("", &self.all)];
+        for topic in topics {
+            if let Some(series) = self.topic(topic) {
+                histories.push(history(topic, series));
+            }
+        }
+        histories
     }
 
     /// Returns the series of a topic, if it had any traffic.

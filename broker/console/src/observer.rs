@@ -10,6 +10,7 @@ use engine::machine::Instant;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use platform::Cached;
+use protocol::extension::TrafficHistory;
 use protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -153,6 +154,10 @@ fn encode(value: &impl Serialize) -> Option<Bytes> {
 }
 
 impl ConsoleHandler for Observer {
+    fn traffic(&self, topics: &[String]) -> Vec<TrafficHistory> {
+        self.history.lock().describe(topics)
+    }
+
     fn handle<'a>(
         &'a self,
         broker: &'a Arc<Broker>,

@@ -14,6 +14,7 @@ mod pipelines;
 mod queue;
 mod registry;
 mod store;
+mod traffic;
 mod trash;
 mod trim;
 mod unread_records;
@@ -44,6 +45,7 @@ pub use self::registry::{
     SchemaLogPart,
 };
 pub use self::store::{DescribeStore, DescribeUploads, PartitionUploads, ProbeStore, StoreState};
+pub use self::traffic::{DescribeTraffic, TrafficHistory, TrafficPeriod};
 pub use self::trash::{DeletedTopic, ListDeletedTopics, PurgeDeletedTopics, UndeleteTopic};
 pub use self::trim::{PlannedTrim, PredictTrim, TrimEffect};
 pub use self::unread_records::{
@@ -92,6 +94,7 @@ macro_rules! with_extensions {
             ListPeerFailures = 10_130 => Vec<PeerFailure>;
             DescribeForeignBackups = 10_131 => ForeignRecords;
             InitializeStore = 10_132 => ();
+            DescribeTraffic = 10_133 => Vec<TrafficHistory>;
         }
     };
 }

@@ -86,6 +86,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
     (ApiKey::DescribeForeignBackups, &[]),
     (ApiKey::InitializeStore, &[]),
     (ApiKey::DescribeUploads, &[field("topics", array(STRING))]),
+    (ApiKey::DescribeTraffic, &[field("topics", array(STRING))]),
     (ApiKey::DescribeStore, &[]),
     (ApiKey::ProbeStore, &[]),
     (

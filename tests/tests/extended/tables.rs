@@ -16,7 +16,7 @@ const ROWS: u16 = 150;
 const GREEN: Color = Color::Idx(2);
 const AMBER: Color = Color::Idx(172);
 const RED: Color = Color::Idx(1);
-const BLUE: Color = Color::Idx(4);
+const AZURE: Color = Color::Idx(32);
 
 /// Two topics that differ only in the middle.
 const EUROPE: &str = "logs.production.kubernetes.ingress-nginx.frontend.europe.controller.access.structured-json.version-2";
@@ -316,7 +316,7 @@ fn states_have_colours_unless_the_user_declines_them() {
 #[test]
 fn doctor_colours_the_commands_in_its_advice() {
     let screen = Fixture::at("127.0.0.1:1".into()).show("doctor --timeout 1s", 80);
-    assert_eq!(colour_of(&screen, "sapwood dev"), BLUE);
+    assert_eq!(colour_of(&screen, "sapwood dev"), AZURE);
     assert_eq!(colour_of(&screen, "is a broker running"), Color::Default);
 }
 

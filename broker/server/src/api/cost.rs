@@ -82,6 +82,7 @@ impl Growth {
             | ApiKey::DescribeShareGroupOffsets
             | ApiKey::DescribeStore
             | ApiKey::DescribeTopicPartitions
+            | ApiKey::DescribeTraffic
             | ApiKey::DescribeTransactions
             | ApiKey::DescribeUploads
             | ApiKey::DescribeUserScramCredentials

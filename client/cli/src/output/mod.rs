@@ -34,6 +34,7 @@ pub use column::Column;
 pub(crate) use escaping::Escaping;
 pub use listing::Listing;
 pub use page::Page;
+pub(crate) use paint::AZURE;
 pub use paint::{Tone, paint};
 use screen::Screen;
 pub use screen::fitted;

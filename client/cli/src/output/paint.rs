@@ -11,6 +11,10 @@ use crate::terminal::is_output_colored;
 static NONCE: LazyLock<String> =
     LazyLock::new(|| format!("\x1b_{:016x}\x1b\\", rand::random::<u64>()));
 
+/// The colour of commands and keys in the palette of 256. The plain blue of xterm is unreadable on
+/// black.
+pub(crate) const AZURE: u8 = 32;
+
 /// The meaning of a colour. Each is readable on light and on dark backgrounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
@@ -38,7 +42,8 @@ impl Tone {
             Self::Bad => ("31", "39"),
             Self::Dim => ("2", "22"),
             Self::Bold => ("1", "22"),
-            Self::Command => ("1;34", "22;39"),
+            // Bold, in `AZURE`.
+            Self::Command => ("1;38;5;32", "22;39"),
         }
     }
 }

@@ -2,10 +2,13 @@
 
 use std::process::Command;
 
+use protocol::extension::DescribeTraffic;
+use sapwood_tests::fixtures::acls::enable_acls;
 use sapwood_tests::fixtures::logins::login;
 use sapwood_tests::process::{
     Cluster, Properties, Terminal, binary, free_port, run_sapwood, sapwood_command, signal, wait,
 };
+use sapwood_tests::raw_client::RawClient;
 
 use super::{LIMIT, Pipeline, assert_has};
 
@@ -110,6 +113,44 @@ fn the_lists_lead_from_a_topic_to_its_partitions_clients_and_groups() {
     top.press("1i").sees("__consumer_offsets");
     top.press("?").sees("Pause and resume");
     top.press("v").sees("╭ Findings");
+}
+
+#[test]
+fn the_charts_begin_with_the_traffic_that_the_broker_remembers() {
+    let mut address = String::new();
+    let pipeline = Pipeline::start_with(|properties| address = enable_acls(properties));
+    pipeline.run("topic create logs secret");
+    let topics = vec!["logs".to_owned(), "secret".to_owned()];
+    let histories = |client: &mut RawClient| {
+        let reply = client.call(0, &DescribeTraffic { topics: topics.clone() });
+        let mut histories = reply.content.expect("a response");
+        histories.retain(|history| history.periods.iter().any(|period| period.bytes_in > 0));
+        Vec::from_iter(histories.into_iter().map(|history| history.topic))
+    };
+    let mut operator = RawClient::connect(pipeline.0.address());
+    let is_recorded = || {
+        for topic in &topics {
+            pipeline.produce(topic, &[b'x'; 100_000]);
+        }
+        (histories(&mut operator) == ["", "logs", "secret"]).then_some(())
+    };
+    wait::until_slowly("the history", LIMIT, is_recorded).expect("the broker has one");
+
+    pipeline.run("user create ada --password hers");
+    pipeline.run("acl create --allow ada --operation describe --topic logs --cluster");
+    let mut ada = RawClient::log_in(address.parse().expect("an address"), "ada", "hers");
+    assert_eq!(histories(&mut ada), ["", "logs"]);
+
+    // Once the current rate is zero, only the broker's history can give a chart a peak.
+    let is_idle = || pipeline.run("top --once").contains(": 0 B/s in").then_some(());
+    wait::until_slowly("the end of the traffic", LIMIT, is_idle).expect("it ends");
+    let mut command = sapwood_command().expect("the binary");
+    command.args(["top", "-b", &pipeline.0.address().to_string()]);
+    let mut top = Top::start(command);
+    top.sees("KiB/s ╮");
+    top.lists(&["logs", "secret"]);
+    top.press(ENTER).sees("Topic logs");
+    top.sees("KiB/s ╮");
 }
 
 #[test]

@@ -1,20 +1,21 @@
-//! The handlers of the two extensions that other crates implement: QueryConsole and CallRegistry.
+//! The handlers of the extensions that other crates implement: QueryConsole, DescribeTraffic and
+//! CallRegistry.
 
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use protocol::extension::{CallRegistry, RegistryReply};
+use protocol::extension::{CallRegistry, RegistryReply, TrafficHistory};
 
 use crate::Broker;
 use crate::schemas::Caller;
 
 /// The handlers that the process passes to its client listeners. Controller listeners serve
-/// neither extension.
+/// none of these extensions.
 #[derive(Clone, Debug)]
 pub struct ExtensionHandlers {
-    /// Without it, QueryConsole gets a response without an answer.
+    /// Without it, QueryConsole and DescribeTraffic get empty responses.
     pub console: Option<Arc<dyn ConsoleHandler>>,
     /// Without it, CallRegistry gets the reply that the registry is not enabled.
     pub registry: Option<Arc<dyn RegistryHandler>>,
@@ -25,10 +26,13 @@ impl ExtensionHandlers {
     pub const NONE: Self = Self { console: None, registry: None };
 }
 
-/// Answers the queries of the consoles of other brokers.
+/// Reports what this broker's console has observed.
 pub trait ConsoleHandler: Debug + Send + Sync {
-    /// Returns the answer, or `None` if this release does not know the query.
+    /// Answers the query of another console. Returns `None` if this release does not know it.
     fn handle<'a>(&'a self, broker: &'a Arc<Broker>, query: Bytes) -> BoxFuture<'a, Option<Bytes>>;
+
+    /// Returns the history of all traffic, and of those of the topics that have one.
+    fn traffic(&self, topics: &[String]) -> Vec<TrafficHistory>;
 }
 
 /// Answers the requests of the schema registry's REST API.

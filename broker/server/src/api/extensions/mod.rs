@@ -18,6 +18,7 @@ mod describe_queues;
 mod describe_quota_usage;
 mod describe_segments;
 mod describe_store;
+mod describe_traffic;
 mod describe_unread_records;
 mod describe_uploads;
 mod free_space;

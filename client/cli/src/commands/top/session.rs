@@ -4,14 +4,15 @@
 use std::io;
 use std::time::Duration;
 
+use futures::FutureExt;
 use rustix::io::Errno;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw;
-use super::poll::{Poller, Source};
+use super::poll::{Poller, Source, past_traffic};
 use super::screen::{Event, Screen};
-use super::state::App;
+use super::state::{App, POINTS_MAX};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Exit, Failure};
 
@@ -28,7 +29,10 @@ pub(super) async fn run(brokers: &BrokerArgs, interval: Duration) -> Result<(), 
     let mut app = App::new(brokers.bootstrap()?, interval, Instant::now());
     let (interest, watched) = watch::channel(app.interest());
     let (sender, mut reports) = mpsc::channel(Source::COUNT);
-    let poller = Poller::new(brokers.cluster()?.options().clone(), interval, watched, sender);
+    let options = brokers.cluster()?.options().clone();
+    // Once it has completed, a fused future stays pending.
+    let mut past = Box::pin(past_traffic::ask(options.clone(), interval, POINTS_MAX).fuse());
+    let poller = Poller::new(options, interval, watched, sender);
     let mut polling = Box::pin(poller.run());
     let mut ticks = tokio::time::interval(interval.min(TICK_MAX));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -43,6 +47,7 @@ pub(super) async fn run(brokers: &BrokerArgs, interval: Duration) -> Result<(), 
             biased;
             event = screen.next() => handle(&event, &mut app, &mut screen).map_err(|error| terminal_failure(&error))?,
             Some(report) = reports.recv() => app.handle_report(report, Instant::now()),
+            Some(past) = &mut past => app.handle_past_traffic(past, Instant::now()),
             error = &mut polling => return Err(error.into()),
             _ = ticks.tick() => app.handle_tick(Instant::now()),
         }

@@ -1,8 +1,7 @@
 //! The drawing of a frame. It changes nothing in the state except the scroll positions, which
 //! depend on the size of the window.
 //!
-//! Only the terminal's own palette is used, and no background, so the screen suits light and dark
-//! themes. No meaning depends on colour.
+//! No background is set, and each colour suits light and dark themes. No meaning depends on colour.
 
 mod chart;
 mod footer;
@@ -19,6 +18,7 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, BorderType, Padding, Paragraph};
 
 use super::state::{App, Item, Mode, Tone};
+use crate::output::AZURE;
 
 const WIDTH_MIN: u16 = 40;
 const HEIGHT_MIN: u16 = 8;
@@ -30,7 +30,7 @@ const HEIGHT_FOR_CHARTS: u16 = 13;
 
 const DIM: Style = Style::new().add_modifier(Modifier::DIM);
 const BOLD: Style = Style::new().add_modifier(Modifier::BOLD);
-const ACCENT: Style = Style::new().fg(Color::Blue).add_modifier(Modifier::BOLD);
+const ACCENT: Style = Style::new().fg(Color::Indexed(AZURE)).add_modifier(Modifier::BOLD);
 
 /// Draws the whole screen.
 pub(super) fn draw(frame: &mut Frame<'_>, app: &mut App) {

@@ -7,6 +7,7 @@
 mod clients;
 mod groups;
 mod partitions;
+pub(super) mod past_traffic;
 
 use std::cell::Cell;
 use std::time::Duration;

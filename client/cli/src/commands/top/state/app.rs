@@ -9,6 +9,7 @@ use super::Item;
 use super::facts::Facts;
 use super::history::History;
 use super::page::Page;
+use crate::commands::top::poll::past_traffic::PastTraffic;
 use crate::commands::top::poll::{Interest, Report, Source};
 
 /// The number of pages to which Esc can return.
@@ -88,6 +89,16 @@ impl App {
             self.facts.apply(report, now);
             self.fill();
             self.handle_tick(now);
+        }
+    }
+
+    /// Begins the charts with the traffic that the brokers remember.
+    pub(crate) fn handle_past_traffic(&mut self, past: PastTraffic, now: Instant) {
+        // The ages of the figures count from the newest interval.
+        self.handle_tick(now);
+        for (topic, figures) in past {
+            let item = if topic.is_empty() { Item::Cluster } else { Item::Topic(topic) };
+            self.history.backfill(item, &figures);
         }
     }
 

@@ -1,11 +1,11 @@
-//! The history of items, with one point for each interval since the command began.
+//! The history of items, with one point for each interval.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::Item;
 
 /// The number of points that an item keeps: eight minutes at the default interval.
-const POINTS_MAX: usize = 240;
+pub(crate) const POINTS_MAX: usize = 240;
 /// The number of items that have a history, besides those on the screen. Together they take 8 MB.
 const ITEMS_MAX: usize = 1_000;
 /// The number of intervals that a late sample may stand for. A longer delay, such as a pause,
@@ -50,6 +50,19 @@ impl History {
             }
             points.pop_front();
             points.push_front(point);
+        }
+    }
+
+    /// Fills the gaps in the history of an item with these figures, of which the first belongs to
+    /// the newest interval.
+    pub(super) fn backfill(&mut self, item: Item, figures: &[[i64; 2]]) {
+        let points = self.items.entry(item).or_default();
+        for (age, figures) in figures.iter().enumerate().take(POINTS_MAX) {
+            match points.get_mut(age) {
+                None => points.push_back(figures.map(Some)),
+                Some(point) if *point == Point::default() => *point = figures.map(Some),
+                Some(_) => {}
+            }
         }
     }
 

@@ -12,7 +12,7 @@ mod rows;
 mod value;
 
 pub(super) use self::app::{App, Mode, Overlay};
-pub(super) use self::history::Point;
+pub(super) use self::history::{POINTS_MAX, Point};
 pub(super) use self::item::Item;
 pub(super) use self::kind::{Column, Format, Kind};
 pub(super) use self::list::List;
