@@ -269,7 +269,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Flushes to disk on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)
-          description: Produce requests with acks=all wait for a flush. The disk is slow, or busy with other work.
+          description: Produce requests with acks=all wait for a flush. The disk is slow or busy with other work, or the machine lacks processors.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodflushslow{{ end }}'
 
   - name: sapwood-clients

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use crate::tags;
 
 /// The share of the last ten seconds or so in which appends were waiting for a [slow
-/// sync](Self::SLOW_SYNC).
+/// sync](Self::SLOW_SYNC), unless it was slow for lack of processors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskSaturation {
     /// From 0 to 100.

@@ -290,7 +290,8 @@ observed! {
     /// otherwise 0. A single broker does not check this.
     DIR_HUNG: Gauge ["directory"] = "sapwood_log_dir_hung";
     /// The share of the last ten seconds or so in which appends to a log directory were waiting for
-    /// syncs that took more than 20 ms. Near 1, the disk limits the producers.
+    /// syncs that took more than 20 ms, unless they mostly waited for a processor. Near 1, the disk
+    /// limits the producers.
     DIR_SATURATION: Gauge ["directory"] = "sapwood_log_dir_saturation_ratio";
     /// The size of the write-ahead journal of a log directory. It grows as needed, up to 256 MiB.
     DIR_JOURNAL: Gauge ["directory"] = "sapwood_log_dir_journal_bytes";

@@ -10,7 +10,7 @@ use protocol::disk_saturation::DiskSaturation;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::saturation::Saturation;
+use super::saturation::{Bottleneck, Saturation};
 use super::wake_queue::WakeQueue;
 use crate::logs::dirs::LogDirId;
 use crate::logs::hosted::HostedPartition;
@@ -179,8 +179,14 @@ impl FlushQueue {
     }
 
     /// Ends a request, and queues the partition again if more was appended during its sync.
-    pub(crate) fn finish(&self, SyncRequest { hosted, since }: SyncRequest) {
-        self.of(&hosted).saturation.lock().record(since, Instant::now());
+    pub(super) fn finish(
+        &self,
+        SyncRequest { hosted, since }: SyncRequest,
+        bottleneck: Bottleneck,
+    ) {
+        if bottleneck == Bottleneck::Disk {
+            self.of(&hosted).saturation.lock().record(since, Instant::now());
+        }
         if hosted.end_sync() {
             self.push(hosted);
         }

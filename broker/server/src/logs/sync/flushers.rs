@@ -17,7 +17,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use engine::partition::Following;
-use platform::Tasks;
+use platform::{RunDelay, Tasks};
 use storage::journal::Journaled;
 use storage::log::SyncError;
 use tokio::sync::oneshot;
@@ -25,6 +25,7 @@ use tokio::time::{Instant, sleep_until};
 use tracing::warn;
 
 use super::flush_queue::{FlushQueue, SyncRequest};
+use super::saturation::Bottleneck;
 use crate::logs::Partitions;
 use crate::logs::dirs::{Journal, LogDir, LogDirId};
 use crate::logs::hosted::HostedPartition;
@@ -91,21 +92,26 @@ impl Flusher {
         match role {
             Role::JournalWriter => self.run_journal().await,
             Role::Checkpointer => self.run_checkpoints().await,
-            Role::SegmentFlusher => {
-                while let Some(request) = self.dir().syncs.next_flush().await {
-                    request.hosted.begin_sync();
-                    self.flush(&request.hosted).await;
-                    self.queue().finish(request);
-                }
-            }
+            Role::SegmentFlusher => self.run_flushes().await,
+        }
+    }
+
+    async fn run_flushes(&self) {
+        let mut run_delay = RunDelay::of_this_thread(&self.partitions.node.platform.workers);
+        while let Some(request) = self.dir().syncs.next_flush().await {
+            let began = Instant::now();
+            request.hosted.begin_sync();
+            self.flush(&request.hosted).await;
+            self.queue().finish(request, Bottleneck::of(began.elapsed(), run_delay.take()));
         }
     }
 
     async fn run_journal(&self) {
+        let mut run_delay = RunDelay::of_this_thread(&self.partitions.node.platform.workers);
         let mut throttled_until = Instant::now();
         while let Some(requests) = self.dir().syncs.next_batch().await {
             let began = Instant::now();
-            self.write_journal(requests).await;
+            self.write_journal(requests, &mut run_delay).await;
             if began.elapsed() >= STALL {
                 throttled_until = began + THROTTLED_FOR;
             }
@@ -120,7 +126,8 @@ impl Flusher {
 
     /// Makes the small appends durable with one sync, and passes the other requests to the segment
     /// flushers.
-    async fn write_journal(&self, requests: Vec<SyncRequest>) {
+    async fn write_journal(&self, requests: Vec<SyncRequest>, run_delay: &mut RunDelay) {
+        let began = Instant::now();
         // The two lists have the same order.
         let mut journaled_requests = Vec::new();
         let mut tasks = Vec::new();
@@ -162,13 +169,18 @@ impl Flusher {
             journaled_requests.len(),
             "a request without a result would never be synced"
         );
-        self.acknowledge(journaled_requests.into_iter().zip(results));
+        let bottleneck = Bottleneck::of(began.elapsed(), run_delay.take());
+        self.acknowledge(journaled_requests.into_iter().zip(results), bottleneck);
         self.dir().syncs.checkpoints_wanted.notify_one();
     }
 
     /// Tells the partitions which of their records the journal has made durable, and wakes the
     /// requests that wait for them. The other partitions are passed to the segment flushers.
-    fn acknowledge(&self, results: impl Iterator<Item = (SyncRequest, Option<Journaled>)>) {
+    fn acknowledge(
+        &self,
+        results: impl Iterator<Item = (SyncRequest, Option<Journaled>)>,
+        bottleneck: Bottleneck,
+    ) {
         let mut released = Vec::new();
         let mut followers = Vec::new();
         for (request, result) in results {
@@ -181,7 +193,7 @@ impl Flusher {
             if let Some(Following { leader, .. }) = following {
                 followers.push((leader, Arc::clone(&request.hosted)));
             }
-            self.queue().finish(request);
+            self.queue().finish(request, bottleneck);
         }
         self.queue().wakes(self.log_dir).submit(released);
         for (leader, hosted) in followers {

@@ -1,5 +1,5 @@
 //! The saturation of a disk: the share of the time in which appends wait for slow syncs, as in
-//! Linux's pressure stall information.
+//! Linux's pressure stall information. A sync that was slow for lack of processors does not count.
 
 use std::time::Duration;
 
@@ -8,6 +8,21 @@ use tokio::time::Instant;
 
 /// The time constant of the moving average.
 const WINDOW: Duration = Duration::from_secs(10);
+
+/// The resource for which a flusher has mostly waited during a sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Bottleneck {
+    Disk,
+    Processor,
+}
+
+impl Bottleneck {
+    /// Classifies a sync that took `elapsed`. `run_delay` is the time for which its thread has
+    /// waited for a processor, during the sync and before it could begin.
+    pub(super) fn of(elapsed: Duration, run_delay: Duration) -> Self {
+        if run_delay > elapsed / 2 { Self::Processor } else { Self::Disk }
+    }
+}
 
 /// An exponentially weighted moving average.
 #[derive(Debug, Default)]
@@ -38,6 +53,20 @@ fn decay(elapsed: Duration) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_disk_is_the_bottleneck_unless_the_flusher_mostly_waits_for_a_processor() {
+        for (elapsed, run_delay, expected) in [
+            (100, 0, Bottleneck::Disk),
+            (100, 30, Bottleneck::Disk),
+            (0, 0, Bottleneck::Disk),
+            (100, 90, Bottleneck::Processor),
+            (1, 90, Bottleneck::Processor),
+        ] {
+            let [elapsed, run_delay] = [elapsed, run_delay].map(Duration::from_millis);
+            assert_eq!(Bottleneck::of(elapsed, run_delay), expected);
+        }
+    }
 
     #[test]
     fn it_is_the_share_of_the_time_that_slow_waits_cover() {
