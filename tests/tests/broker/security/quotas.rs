@@ -6,6 +6,7 @@ use std::time::Duration;
 use protocol::fields::text;
 use protocol::messages::MetadataRequest;
 use protocol::messages::metadata_request::MetadataRequestTopic;
+use sapwood_tests::fixtures::pipeline::{Pipeline, assert_has};
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, sapwood_command, wait};
 use sapwood_tests::raw_client::RawClient;
 
@@ -123,4 +124,26 @@ fn topics_that_are_created_on_first_use_count_as_mutations() {
     let response = RawClient::connect(broker.address()).call(12, &request);
     let created = response.topics.iter().filter(|topic| !topic.partitions.is_empty()).count();
     assert!((1..50).contains(&created), "{created} topics");
+}
+
+#[test]
+fn one_noisy_host_is_capped_by_its_client_id_as_the_error_advises() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs");
+    let error = pipeline.fail("quota set --address 127.0.0.1 --produce 100kB");
+    assert_has(&error, "use --client CLIENT-ID instead of --address; add --user if");
+
+    let throttled = |ids: [&str; 2]| {
+        for id in ids {
+            pipeline.produce(&format!("logs -X client.id={id}"), &[b'x'; 150_000]);
+        }
+        let mut clients = pipeline.rows("client list --throttled");
+        clients.retain(|client| ids.iter().any(|id| client["client"] == *id));
+        Vec::from_iter(clients.into_iter().map(|mut client| client["client"].take()))
+    };
+    pipeline.run("quota set --client web-1 --produce 100kB");
+    assert_eq!(throttled(["web-1", "web-2"]), ["web-1"]);
+    pipeline.run("quota set --user ANONYMOUS --produce 100MB");
+    pipeline.run("quota set --client web-3 --user ANONYMOUS --produce 100kB");
+    assert_eq!(throttled(["web-3", "web-4"]), ["web-3"]);
 }

@@ -26,6 +26,10 @@ pub(super) struct EntityArgs {
 }
 
 impl EntityArgs {
+    pub(super) fn is_address(&self) -> bool {
+        self.address.is_some()
+    }
+
     /// Returns the entity in the form that the protocol uses.
     pub(super) fn entity(&self) -> Result<QuotaEntity, Failure> {
         let named = |name: &String| (name != "*").then(|| name.clone());

@@ -60,6 +60,11 @@ impl Set {
             return Err(Failure::usage("no limit was given")
                 .advise("use --produce, --fetch, --request-time, --mutations, --connections, --storage or --partitions"));
         }
+        if self.entity.is_address() && (self.produce.is_some() || self.fetch.is_some()) {
+            return Err(Failure::usage("a quota for an address cannot limit bytes")
+                .because("it can only limit --connections (connection_creation_rate)")
+                .advise("give the clients on that host a client.id of their own, and use --client CLIENT-ID instead of --address; add --user if their user has a quota"));
+        }
         self.brokers.admin()?.alter_quotas(&self.entity.entity()?, &changes).await?;
         Ok(writeln!(out, "set")?)
     }
