@@ -18,11 +18,12 @@ pub const UNCONFIRMED_ADVICE: &str = "check remote.store.url, the credentials, a
 /// from all of them.
 pub fn foreign_advice(unrelated: bool) -> &'static str {
     if unrelated {
-        "they may be the only copy of that cluster's records. To get it back, run `sapwood server restore` on empty directories; if it \
-         still runs, give each cluster its own remote.store.url. `sapwood cluster backups discard --dry-run` shows what only they have"
+        "if the other cluster is lost, run `sapwood server restore` on empty directories: its backups may be the only copy of its \
+         records. If it still runs, give each cluster its own remote.store.url. `sapwood cluster backups discard --dry-run` shows \
+         the records that only those backups have"
     } else {
-        "they are empty, or this cluster was restored from them. Run `sapwood cluster backups claim` once the other cluster is gone \
-         permanently, or no longer uses this store"
+        "run `sapwood cluster backups claim` once the other cluster is gone permanently, or no longer uses this store: its backups \
+         are empty, or this cluster was restored from them"
     }
 }
 
