@@ -66,7 +66,10 @@ fn priority(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
         backlogs
             .iter()
             .any(|backlog| backlog.needs_attention() && (members > 0 || !backlog.is_short_lived)),
-        members > 0 || backlogs.iter().any(|backlog| backlog.trend() == LagTrend::Reading),
+        members > 0
+            || backlogs.iter().any(|backlog| {
+                matches!(backlog.trend(), LagTrend::Reading | LagTrend::FallingBehind)
+            }),
         backlogs.iter().any(Backlog::needs_attention),
     ]
 }
@@ -162,7 +165,7 @@ mod tests {
     #[test]
     fn healthy_groups_do_not_displace_one_that_has_stopped() {
         let reading = Backlog { age_ms: Some(1_000), ..Backlog::default() };
-        let stopped = Backlog { stalled_ms: 600_000, ..reading.clone() };
+        let stopped = Backlog { stalled_ms: 600_000, idle_ms: 600_000, ..reading.clone() };
         let short_lived = Backlog { is_short_lived: true, ..stopped.clone() };
         let abandoned = Backlog { idle_ms: i64::MAX, ..stopped.clone() };
         let ranks =

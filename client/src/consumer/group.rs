@@ -164,7 +164,7 @@ impl Task {
     async fn send_heartbeat(&mut self) {
         let since_poll = self.polled.lock().elapsed();
         if since_poll > self.options.poll_interval_max {
-            self.leave("the consumer was not polled in time").await;
+            self.leave("the consumer's poll timeout has expired").await;
             let operation = "waiting for the application to poll the consumer".into();
             self.notify(Event::Lost(Error::TimedOut { operation, after: since_poll }));
             return;

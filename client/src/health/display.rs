@@ -73,6 +73,21 @@ pub(super) fn records(count: i64) -> String {
     format!("{} record{}", grouped(count.unsigned_abs()), if count == 1 { "" } else { "s" })
 }
 
+/// Returns `10/s`, in the shortest unit of time that has at least one record.
+pub(super) fn rate(per_hour: i64) -> String {
+    let per_hour = per_hour.max(0) as f64;
+    let (count, unit) = match per_hour {
+        3_600.0.. => (per_hour / 3_600.0, "s"),
+        60.0.. => (per_hour / 60.0, "min"),
+        _ => (per_hour, "h"),
+    };
+    if count < 9.95 {
+        format!("{}/{unit}", (count * 10.0).round() / 10.0)
+    } else {
+        format!("{}/{unit}", grouped(count.round() as u64))
+    }
+}
+
 /// Returns a duration in the largest unit of which it has at least two.
 pub(super) fn duration(ms: i64) -> String {
     match ms / 1000 {

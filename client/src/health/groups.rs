@@ -1,5 +1,5 @@
-//! The rules for groups that make no progress, or have lost records. [`Backlog::trend`] decides
-//! when progress is overdue.
+//! The rules for groups that make no progress, fall behind, or have lost records.
+//! [`Backlog::trend`] decides when progress is overdue, or too slow.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -67,7 +67,7 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     if !backlog.needs_attention() || backlog.group.ends_with(COPY_SUFFIX) {
         return None;
     }
-    let was_experiment = backlog.is_short_lived && backlog.members == 0;
+    let was_experiment = backlog.is_short_lived && backlog.members == 0 && backlog.dropouts == 0;
     Some(match backlog.trend() {
         _ if is_losing(backlog) && was_experiment => (S::Warning, K::DeletedUnread),
         _ if is_losing(backlog) => (S::Error, K::DeletedUnread),
@@ -78,7 +78,10 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
         LagTrend::Stuck => (S::Warning, K::NeverCommitted),
         LagTrend::Stopped if was_experiment => (S::Notice, K::StoppedGroup),
         LagTrend::Stopped => (S::Warning, K::StoppedGroup),
-        LagTrend::CaughtUp | LagTrend::Reading | LagTrend::Abandoned => {
+        LagTrend::FallingBehind if backlog.is_far_behind() => (S::Warning, K::FallingBehind),
+        // The rule for dropouts reports it.
+        LagTrend::Rebalancing => return None,
+        LagTrend::CaughtUp | LagTrend::Reading | LagTrend::FallingBehind | LagTrend::Abandoned => {
             (S::Notice, K::DeletedUnread)
         }
     })
@@ -104,6 +107,7 @@ fn problem(backlog: &Backlog, severity: Severity, kind: ProblemKind) -> Problem 
     let group = display::name(&backlog.group);
     let (statement, advice) = match kind {
         ProblemKind::DeletedUnread => loss(backlog),
+        ProblemKind::FallingBehind => falling_behind(backlog),
         _ => lack_of_progress(backlog),
     };
     let finding = Finding { severity, cause: format!("Group {group} {statement}."), advice };
@@ -127,16 +131,48 @@ fn loss(backlog: &Backlog) -> (String, String) {
     let group = display::argument(&backlog.group, "GROUP");
     let topic_word = display::argument(&backlog.topic, "TOPIC");
     let remedy = match backlog.members {
+        _ if backlog.dropouts > 0 => "Its consumers keep losing their membership.".to_owned(),
         0 => format!(
             "Start its consumers, or accept the loss with `sapwood group seek {group} --topics {topic_word} --to start --execute`."
         ),
         _ if backlog.is_unassigned => resume_or_delete_offsets(backlog),
         _ => format!("`sapwood group describe {group}` shows the members that are too slow."),
     };
-    let advice = format!(
-        "{remedy} To gain time, keep records longer with `sapwood topic alter {topic_word} -c retention.ms=TIME`."
-    );
+    let advice = format!("{remedy} {}", keep_longer(&backlog.topic));
     (format!("has lost {records} of topic {topic}, deleted before it read them"), advice)
+}
+
+/// Returns the statement about a group that reads too slowly, and the advice.
+fn falling_behind(backlog: &Backlog) -> (String, String) {
+    let topic = display::name(&backlog.topic);
+    let written = display::rate(backlog.written_per_hour);
+    let read = display::rate(backlog.read_per_hour);
+    let state = if backlog.is_growing { "is falling behind" } else { "cannot catch up in time" };
+    let mut statement = format!("{state} in topic {topic}: written {written}, read {read}");
+    let mut advice = format!(
+        "Its lag is {}, and the oldest is {} old. Add consumers, or make them faster; \
+        `sapwood group describe {}` shows the lag of each partition.",
+        display::records(backlog.lag),
+        display::duration(backlog.age_ms.unwrap_or(0)),
+        display::argument(&backlog.group, "GROUP"),
+    );
+    if let Some(loss_ms) = backlog.loss_ms {
+        statement += &match loss_ms {
+            ..1_000 => "; unread records can be deleted at any time".to_owned(),
+            _ => format!("; records expire unread in {}", display::duration(loss_ms)),
+        };
+        advice += &format!(" {}", keep_longer(&backlog.topic));
+    }
+    (statement, advice)
+}
+
+/// Returns the advice for records that are deleted too soon, by age or by size.
+fn keep_longer(topic: &str) -> String {
+    format!(
+        "To gain time, keep records longer with `sapwood topic alter {} -c retention.ms=TIME`, \
+        and raise any limit on the topic's size.",
+        display::argument(topic, "TOPIC")
+    )
 }
 
 /// Returns the statement about a group without progress, and the advice.
@@ -146,7 +182,7 @@ fn lack_of_progress(backlog: &Backlog) -> (String, String) {
     let group = display::argument(&backlog.group, "GROUP");
     let find = format!("`sapwood group describe {group}` shows the members; read their logs.");
     let (statement, remedy) = match backlog {
-        Backlog { members: 0, .. } => (
+        _ if backlog.trend() == LagTrend::Stopped => (
             format!("has stopped: it has no members, and has not read topic {topic} for {stalled}"),
             restart_or_delete(&backlog.group),
         ),

@@ -7,6 +7,7 @@
 
 mod dismissal;
 mod display;
+mod dropouts;
 mod groups;
 mod lag;
 mod limits;

@@ -7,7 +7,7 @@ use protocol::extension::Pipelines;
 
 use super::dismissal::Dismissals;
 use super::problem::Problem;
-use super::{groups, limits, queues, refusals, silence, timing};
+use super::{dropouts, groups, limits, queues, refusals, silence, timing};
 use crate::wording::counted;
 
 /// The reports of the live brokers about pipelines.
@@ -38,6 +38,7 @@ impl PipelineFacts {
         let mut refused = refusals::persistent(&self.reports);
         let mut problems = Vec::from_iter(refused.iter().copied().map(refusals::problem));
         problems.extend(limits::problems(&self.reports));
+        problems.extend(dropouts::problems(&self.reports));
         problems.extend(groups::problems(&self.reports));
         problems.extend(queues::problems(&self.reports));
         let commit_waits = self.reports.iter().flat_map(|report| &report.commit_waits);

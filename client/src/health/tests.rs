@@ -10,6 +10,7 @@ use super::*;
 
 mod dismissals;
 mod queues;
+mod trends;
 
 const HOUR: i64 = 3_600;
 
@@ -94,6 +95,10 @@ fn stuck() -> Backlog {
         has_committed: true,
         ..Backlog::default()
     }
+}
+
+fn stopped() -> Backlog {
+    Backlog { members: 0, idle_ms: 90_000, ..stuck() }
 }
 
 fn coordinating(backlogs: impl IntoIterator<Item = Backlog>) -> Vec<Pipelines> {
@@ -253,8 +258,8 @@ fn nothing_is_silent_or_said_to_work_while_a_report_is_missing() {
 
 #[test]
 fn the_position_of_a_replay_is_named_once_and_not_for_deletion() {
-    let stopped = |group: &str| Backlog { group: group.into(), members: 0, ..stuck() };
-    let reports = coordinating([stopped("mail.replay"), stopped("mail.replay.kept")]);
+    let named = |group: &str| Backlog { group: group.into(), ..stopped() };
+    let reports = coordinating([named("mail.replay"), named("mail.replay.kept")]);
     let problems = super::groups::problems(&reports);
     assert_eq!(problems.len(), 1, "{problems:?}");
     let advice = &problems[0].finding.advice;
@@ -266,7 +271,6 @@ fn the_health_of_a_group_depends_on_its_progress_and_its_losses() {
     let reports_with = |backlog| coordinating([backlog]);
     let reading = || Backlog { stalled_ms: 0, ..stuck() };
     let new = || Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };
-    let stopped = || Backlog { members: 0, ..stuck() };
     let lost = |seconds: i64, backlog| Backlog { lost_ms: Some(seconds * 1000), ..backlog };
     let in_gap = || Backlog { is_in_gap: true, ..lost(2 * HOUR, stopped()) };
     let moved = || Backlog { is_unassigned: true, ..stuck() };

@@ -9,6 +9,7 @@ mod backup;
 mod budget;
 mod clients;
 mod codec;
+mod dropouts;
 mod peers;
 mod pipelines;
 mod queue;
@@ -34,6 +35,7 @@ pub use self::clients::{
     ClientActivity, ClientError, DescribeQuotaUsage, ListClients, QuotaUsage, TopicActivity,
 };
 pub use self::codec::Reply;
+pub use self::dropouts::{DepartureCause, Dropouts};
 pub use self::peers::{ListPeerFailures, PeerFailure};
 pub use self::pipelines::{
     ClientName, CommitWait, DeadLetterFailure, DescribePipelines, EventTiming, FailedJobs, Limit,

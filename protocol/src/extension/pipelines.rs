@@ -4,7 +4,7 @@
 //! All durations are in milliseconds. They are relative to the response, so the clocks of the
 //! brokers need not agree.
 
-use super::{Backlog, ClientError, messages};
+use super::{Backlog, ClientError, Dropouts, messages};
 use crate::acl::{CLUSTER_NAME, ResourceType};
 
 messages! {
@@ -27,6 +27,8 @@ messages! {
         /// The backlogs that [need attention](Backlog::needs_attention), as of the last
         /// measurement.
         backlogs: Vec<Backlog>,
+        /// The groups from which consumers have recently dropped out.
+        dropouts: Vec<Dropouts>,
         /// The limits that clients have reached, or are about to reach.
         limits: Vec<LimitUsage>,
         /// The groups whose consumers spend most of their time waiting for offset commits.
@@ -284,6 +286,7 @@ impl Pipelines {
         self.failed_jobs.retain(|jobs| may_see_queue(&jobs.group, &jobs.topic));
         self.dead_letter_failures.retain(|failure| may_see_queue(&failure.group, &failure.topic));
         self.limits.retain(|usage| sees_all_clients || usage.tenant == principal);
+        self.dropouts.retain(|dropouts| may_describe(ResourceType::Group, &dropouts.group));
         self.commit_waits.retain(|wait| may_describe(ResourceType::Group, &wait.group));
         self.is_restricted |= !sees_all_clients
             || before != (self.topics.len(), self.backlogs.len(), self.failed_jobs.len());

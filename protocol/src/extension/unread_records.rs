@@ -57,6 +57,8 @@ messages! {
         timestamp: i64,
         /// The time until the limits of its partition delete it.
         expires_ms: Option<i64>,
+        /// `retention.ms`, if the topic deletes records by age.
+        retention_ms: Option<i64>,
         /// `retention.topic.bytes`.
         budget: Option<i64>,
         /// The time for which `retention.min.ms` still protects it from that budget.

@@ -18,6 +18,12 @@ impl Peer {
         Self::python("confluent-kafka", "exchange_current.py", &[CONFLUENT_KAFKA])
     }
 
+    /// Consumers that take their time, with Java's client and with librdkafka's Python client.
+    pub fn slow_consumers() -> Result<[Self; 2]> {
+        let python = Self::python("confluent-kafka", "slow_consumer.py", &[CONFLUENT_KAFKA])?;
+        Ok([Self::java("4.4.0", "SlowConsumer")?, python])
+    }
+
     /// Short-lived producers and consumers, with Java's client and with librdkafka's Python client.
     pub fn short_lived() -> Result<[Self; 2]> {
         let python = Self::python("confluent-kafka", "short_lived.py", &[CONFLUENT_KAFKA])?;

@@ -11,6 +11,7 @@ mod docs;
 mod flink;
 mod go;
 mod group_protocols;
+mod health_report;
 mod indexer;
 mod java;
 mod kafka_scripts;

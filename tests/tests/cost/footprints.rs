@@ -39,6 +39,7 @@ pub(super) fn classic(caller: Caller, topics: &[String]) -> Request {
         instance_id: None,
         client_id: caller.client_id,
         client_host: caller.client_host,
+        client_port: 50_000,
         unique: caller.member.as_str().into(),
         session_timeout: TIMEOUT,
         rebalance_timeout: TIMEOUT,

@@ -123,15 +123,16 @@ pub(super) fn tabs(tabs: &[(String, String)], here: &str) -> Markup {
     }
 }
 
-/// Renders the state of a group. A group that is stuck or stopped shows that instead, because
+/// Renders the state of a group. A group with a bad trend shows that instead, because
 /// "Stable" only describes its membership.
 pub(super) fn group_badge(state: &str, trend: &str) -> Markup {
-    badge(if matches!(trend, "stuck" | "stopped" | "abandoned") { trend } else { state })
+    badge(if matches!(trend, "" | "caught up" | "reading") { state } else { trend })
 }
 
 /// Renders a state as a badge: green if it is the normal one, red if it needs attention.
 pub(super) fn badge(state: &str) -> Markup {
     let is_good = matches!(state, "Stable" | "ALLOW" | "caught up");
-    let is_bad = matches!(state, "hanging" | "DENY" | "stuck" | "stopped" | "throttled");
+    let is_bad =
+        matches!(state, "hanging" | "DENY" | "stuck" | "stopped" | "rebalancing" | "throttled");
     html! { span.state.good[is_good].poor[is_bad] { (state) } }
 }

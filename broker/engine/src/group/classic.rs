@@ -10,9 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 use protocol::ids::TimestampMs;
 
 use super::context::Context;
+use super::departures::Departure;
 use super::ids::{Generation, GroupId, InstanceId, MemberId};
 use super::input::Reply;
 use super::member::Member;
@@ -162,6 +164,20 @@ impl ClassicGroup {
                 since: self.since,
                 members: self.members.iter().map(|member| member.as_stored(protocol)).collect(),
             }),
+        }
+    }
+
+    /// Adds a member that is about to be removed to the recent departures.
+    pub(super) fn record_departure(
+        &self,
+        context: &mut Context<'_>,
+        id: &MemberId,
+        cause: DepartureCause,
+        reason: Option<&str>,
+    ) {
+        if let Some(member) = self.members.get(id) {
+            let departure = Departure::of_classic(member, cause, context.now.instant);
+            context.departures.record(&self.id, departure.with_reason(reason));
         }
     }
 

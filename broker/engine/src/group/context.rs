@@ -5,6 +5,7 @@ use std::time::Duration;
 use protocol::ids::TimestampMs;
 
 use super::config::GroupConfig;
+use super::departures::Departures;
 use super::ids::{GroupId, MemberId};
 use super::input::{Output, Reply};
 use super::records::Record;
@@ -16,6 +17,7 @@ pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) config: &'a GroupConfig,
     pub(super) timers: &'a mut Timers,
+    pub(super) departures: &'a mut Departures,
     pub(super) out: &'a mut Effects<Record, Output>,
     /// The number of generations that were started, in all groups.
     pub(super) generations: &'a mut u64,

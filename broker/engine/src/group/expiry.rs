@@ -55,6 +55,7 @@ impl Coordinator {
         wall_time: Option<TimestampMs>,
         out: &mut Out<Self>,
     ) {
+        self.resized.extend(self.departures.expire(now.instant));
         if let Some(wall_time) = wall_time {
             self.track_empty_groups(wall_time);
         }

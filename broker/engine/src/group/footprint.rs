@@ -73,7 +73,7 @@ impl Coordinator {
             let states: usize = state_counts(Some(group)).values().sum();
             stored_bytes(group) + share_state_bytes(id, states)
         });
-        let parts = [stored, live, staged, reported];
+        let parts = [stored, live, staged, reported, self.departures.footprint(id)];
         let parts = parts.into_iter().flatten().reduce(|sum, more| sum + more);
         parts.map_or(0, |bytes| GROUP_BYTES + id.len() + bytes)
     }

@@ -1,6 +1,7 @@
 //! JoinGroup: a client becomes a member, or a member joins the next generation.
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::classic::{ClassicGroup, refuse_join, refuse_sync};
 use super::context::Context;
@@ -167,6 +168,12 @@ impl ClassicGroup {
         let leader_before = self.members.leader().cloned().unwrap_or_default();
         let skips = request.supports_skipping_assignment;
         let cause = reason(&request, "a static member rejoins");
+        // A static member never sends a request to leave, so it departs only now. One that is new
+        // has merely repeated its first join.
+        if self.members.get(old).is_some_and(|member| !member.is_new) {
+            self.record_departure(context, old, DepartureCause::Left, None);
+            context.departures.observe_join(&request, context.now.instant);
+        }
         self.rename(context, old, new);
         self.members.update(new, request);
         self.restart_session(context, new);

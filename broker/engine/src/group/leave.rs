@@ -1,6 +1,7 @@
 //! LeaveGroup: members leave, or an administrator removes them.
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::classic::ClassicGroup;
 use super::context::Context;
@@ -32,7 +33,7 @@ impl ClassicGroup {
     }
 
     fn leave_one(&mut self, context: &mut Context<'_>, member: LeavingMember) -> LeftMember {
-        let LeavingMember { member_id, instance_id, .. } = member;
+        let LeavingMember { member_id, instance_id, reason } = member;
         let found = if member_id.is_empty() {
             // An administrator identifies a static member by its instance id.
             let holder =
@@ -45,6 +46,7 @@ impl ClassicGroup {
         };
         let error = found.as_ref().err().copied().unwrap_or(ErrorCode::None);
         if let Ok(id) = found {
+            self.record_departure(context, &id, DepartureCause::Left, reason.as_deref());
             self.remove_member(context, &id);
         }
         LeftMember { member_id, instance_id, error }

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
 use super::config::GroupConfig;
 use super::consumer::{ConsumerGroup, SoftState};
 use super::context::Context;
+use super::departures::Departures;
 use super::group_types::unknown_member_of;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
@@ -48,6 +50,8 @@ pub struct Coordinator {
     pub(super) streams: BTreeMap<GroupId, StreamsSoftState>,
     /// Soft: the state of the share groups that have members.
     pub(super) shares: BTreeMap<GroupId, ShareSoftState>,
+    /// Soft: the members that have recently left each consumer group.
+    pub(super) departures: Departures,
     /// Soft: the groups whose footprints may have changed since the host last asked.
     pub(super) resized: BTreeSet<GroupId>,
     /// Soft: true after the first input, which loads the stored groups that have members into
@@ -105,6 +109,7 @@ impl Coordinator {
         if let Err(error) = self.check_type(&request, out) {
             return out.commit_then(Output { ticket, reply: request.refused(error) });
         }
+        self.departures.observe(&request, now.instant);
         let reply = match request {
             Request::JoinGroup(request) => return self.join(now, ticket, request, out),
             Request::SyncGroup(request) => return self.sync(now, ticket, request, out),
@@ -172,6 +177,7 @@ impl Coordinator {
             empty_since: BTreeMap::new(),
             streams: BTreeMap::new(),
             shares: BTreeMap::new(),
+            departures: Departures::default(),
             resized: BTreeSet::new(),
             is_loaded: false,
             generations: 0,
@@ -274,10 +280,10 @@ impl Coordinator {
         out: &mut Out<Self>,
         act: impl FnOnce(&mut ClassicGroup, &mut Context<'_>) -> R,
     ) -> Option<R> {
-        let Self { config, live, timers, generations, resized, .. } = self;
+        let Self { config, live, timers, departures, generations, resized, .. } = self;
         let group = live.get_mut(id)?;
         resized.insert(id.clone());
-        let result = act(group, &mut Context { now, config, timers, out, generations });
+        let result = act(group, &mut Context { now, config, timers, departures, out, generations });
         if group.is_idle() {
             self.forget_live(id);
         }
@@ -362,7 +368,7 @@ impl Coordinator {
         let LeaveGroup { group: id, members } = request;
         let reply = if id.is_empty() {
             LeaveGroupReply { error: ErrorCode::InvalidGroupId, members: Vec::new() }
-        } else if let Some(members) = self.classic_leave(&id, &members, out) {
+        } else if let Some(members) = self.classic_leave(now, &id, &members, out) {
             LeaveGroupReply { error: ErrorCode::None, members }
         } else if self.live.contains_key(&id) {
             let left =
@@ -389,7 +395,7 @@ impl Coordinator {
             match timer {
                 Timer::Session(id, member) => {
                     let reason = "its session expired";
-                    if !self.expire_consumer(&id, &member, reason, out)
+                    if !self.expire_consumer(now, &id, &member, DepartureCause::SessionTimeout, out)
                         && !self.remove_from_roster(&id, &member, reason, out)
                     {
                         self.with_group(now, &id, out, |group, context| {
@@ -398,7 +404,7 @@ impl Coordinator {
                     }
                 }
                 Timer::Revoke(id, member) => {
-                    self.expire_consumer(&id, &member, "it did not revoke its partitions", out);
+                    self.expire_consumer(now, &id, &member, DepartureCause::RebalanceTimeout, out);
                     self.remove_from_roster(&id, &member, "it did not revoke its tasks", out);
                 }
                 Timer::Join(id) => {

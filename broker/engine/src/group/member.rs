@@ -17,6 +17,8 @@ pub(super) struct Member {
     pub(super) instance_id: Option<InstanceId>,
     pub(super) client_id: Arc<str>,
     pub(super) client_host: Arc<str>,
+    /// The port of the connection of its last join. Unknown for a member loaded from a record.
+    pub(super) client_port: Option<u16>,
     pub(super) session_timeout: Duration,
     pub(super) rebalance_timeout: Duration,
     /// Never empty: a join without protocols is refused. A member loaded from a record has only the
@@ -41,6 +43,7 @@ impl Member {
             instance_id: request.instance_id,
             client_id: request.client_id,
             client_host: request.client_host,
+            client_port: Some(request.client_port),
             session_timeout: request.session_timeout,
             rebalance_timeout: request.rebalance_timeout,
             protocols: request.protocols,
@@ -58,6 +61,7 @@ impl Member {
             instance_id: stored.instance_id.clone(),
             client_id: Arc::clone(&stored.client_id),
             client_host: Arc::clone(&stored.client_host),
+            client_port: None,
             session_timeout: stored.session_timeout,
             rebalance_timeout: stored.rebalance_timeout,
             protocols: vec![Protocol { name: protocol, metadata: stored.subscription.clone() }],

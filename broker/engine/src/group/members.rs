@@ -142,6 +142,7 @@ impl Members {
         self.support.remove(&member.protocols);
         self.support.add(&request.protocols);
         member.protocols = request.protocols;
+        member.client_port = Some(request.client_port);
         member.session_timeout = request.session_timeout;
         member.rebalance_timeout = request.rebalance_timeout;
     }

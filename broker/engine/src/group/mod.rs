@@ -80,6 +80,7 @@ mod commit;
 mod config;
 pub mod consumer;
 mod context;
+mod departures;
 mod expiry;
 mod footprint;
 mod group_types;

@@ -143,6 +143,7 @@ impl Coordinator {
             }
         }
         self.forget_live(id);
+        self.departures.remove(id);
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::classic::{ClassicGroup, InitialDelay, refuse_sync};
 use super::context::Context;
@@ -116,6 +117,7 @@ impl ClassicGroup {
         };
         let missing: Vec<_> = self.members.ids().into_iter().filter(is_missing).collect();
         for id in &missing {
+            self.record_departure(context, id, DepartureCause::RebalanceTimeout, None);
             self.remove_member(context, id);
         }
         if self.members.is_empty() {

@@ -1,6 +1,7 @@
 //! Sessions of classic members: heartbeats, and the removal of members whose session has expired.
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::classic::ClassicGroup;
 use super::context::Context;
@@ -43,6 +44,7 @@ impl ClassicGroup {
             return;
         }
         tracing::info!(group = %self.id, member = %id, "the session of a member expired");
+        self.record_departure(context, id, DepartureCause::SessionTimeout, None);
         self.remove_member(context, id);
         self.rebalance(context, "the session of a member expired");
     }

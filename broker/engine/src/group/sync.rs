@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::classic::{ClassicGroup, refuse_sync};
 use super::context::Context;
@@ -127,6 +128,7 @@ impl ClassicGroup {
         }
         for id in std::mem::take(&mut self.unsynced) {
             tracing::info!(group = %self.id, member = %id, "a member did not sync in time");
+            self.record_departure(context, &id, DepartureCause::RebalanceTimeout, None);
             self.remove_member(context, &id);
         }
         self.prepare_rebalance(context, "members did not sync in time");

@@ -10,6 +10,8 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, T
 use super::*;
 use crate::machine::{Effects, Instant, Machine, Now, Ticket};
 
+mod departures;
+
 /// A coordinator with a host that commits everything at once.
 struct Host {
     coordinator: Coordinator,
@@ -68,6 +70,7 @@ fn join(client: &str, member: &str) -> JoinGroup {
         instance_id: None,
         client_id: client.into(),
         client_host: "/127.0.0.1".into(),
+        client_port: 50_000,
         unique: "1".into(),
         session_timeout: Duration::from_secs(45),
         rebalance_timeout: Duration::from_secs(300),

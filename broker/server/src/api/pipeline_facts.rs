@@ -67,6 +67,7 @@ impl Broker {
             refusals: self.access.refusals.list(&image, now),
             topics: self.access.writers.list(&image, now),
             backlogs,
+            dropouts: self.coordinators.dropouts(),
             dismissals: self.config().telemetry.health_dismissed_findings.clone(),
             wall_time_ms: self.wall_time().get(),
             ..Pipelines::default()

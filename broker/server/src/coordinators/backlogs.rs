@@ -2,26 +2,23 @@
 //! A coordinator adds what it has seen of each group over time; that history is soft state, and a
 //! new coordinator starts from the times of the last commits.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::group::{GroupState, ListedGroup};
-use engine::machine::SmallMap;
+use engine::machine::Now;
 use futures::future::BoxFuture;
 use protocol::extension::{Backlog, LagTrend};
-use protocol::ids::{Offset, PartitionIndex, TopicName};
+use protocol::ids::TopicName;
 
 use super::Coordinators;
-use super::positions::{self, Group, Position};
+use super::positions::{self, Group};
+use super::topic_history::TopicHistory;
 use super::unread_records;
 
 /// The time that the leaders may take to respond when a client asks for backlogs.
 const LEADERS_WAIT: Duration = Duration::from_secs(2);
-/// The time over which the trend of a group is measured.
-const TREND_WINDOW_MS: i64 = 60_000;
-/// The minimum time between two samples of the lag, and thus the shortest measurement.
-const SAMPLE_MS: i64 = 2_000;
 /// The time for which a group that is missing from the lists is remembered. Its coordinator may
 /// only have been slow.
 const RETAINED_MS: i64 = 300_000;
@@ -53,7 +50,12 @@ impl Coordinators {
     pub(super) async fn add_lag(self: &Arc<Self>, groups: &mut [Group], wait: Duration) {
         self.backlogs.lock().add_first_ends(groups);
         unread_records::fill(self, groups, wait).await;
-        let now = self.node.wall_time().get();
+        let dropouts = self.dropouts();
+        for group in groups.iter_mut() {
+            let found = dropouts.binary_search_by(|series| series.group.as_str().cmp(&group.id));
+            group.dropouts = found.map_or(0, |index| dropouts[index].count);
+        }
+        let now = Now { instant: self.node.platform.clock.instant(), wall: self.node.wall_time() };
         let report_loss = |backlog: &Backlog, records| self.report_loss(backlog, records);
         self.backlogs.lock().fill(groups, now, report_loss);
     }
@@ -118,33 +120,6 @@ struct GroupHistory {
     needing_attention: Box<[Backlog]>,
 }
 
-#[derive(Debug, Default)]
-struct TopicHistory {
-    /// A B-tree would take twice the memory, for every committed offset.
-    partitions: SmallMap<PartitionIndex, PartitionHistory>,
-    /// Recent times, each with the lag.
-    lags: VecDeque<(i64, i64)>,
-    deleted_unread: i64,
-    /// The last time at which that number rose.
-    lost_at: Option<i64>,
-    /// The end of each partition without an offset, when a member was first seen to own it.
-    first_ends: BTreeMap<PartitionIndex, Offset>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct PartitionHistory {
-    /// The next offset, and the number of later records that are finished.
-    progress: (Offset, i64),
-    /// The first offset of the open transaction that holds back the next record.
-    blocker: Option<i64>,
-    /// The time since which records have been waiting at this offset, and behind this transaction.
-    waiting_since: Option<i64>,
-    /// The offset below which deleted records have been counted, or are only markers.
-    counted_to: Offset,
-    /// True if records were deleted unread at this offset.
-    is_in_gap: bool,
-}
-
 impl Backlogs {
     /// Returns the backlogs that needed attention in each group's last sample.
     fn needing_attention(&self) -> Vec<Backlog> {
@@ -196,14 +171,15 @@ impl Backlogs {
 
     /// Sets the backlogs of the groups, and removes their uncommitted positions. `report_loss` gets
     /// a group, a topic and the number of records that it has just lost there.
-    fn fill(&mut self, groups: &mut [Group], now: i64, mut report_loss: impl FnMut(&Backlog, i64)) {
+    fn fill(&mut self, groups: &mut [Group], now: Now, mut report_loss: impl FnMut(&Backlog, i64)) {
+        let wall = now.wall.get();
         for group in groups {
             let history = self.groups.entry(group.id.to_string()).or_default();
-            history.record_activity(group, now);
+            history.record_activity(group, wall);
             // A rebalance hides the assignments, but does not end the wait of a group without
             // offsets.
             let is_between_assignments =
-                group.positions.is_empty() && now - history.active_at < RETAINED_MS;
+                group.positions.is_empty() && wall - history.active_at < RETAINED_MS;
             if group.has_all_positions && !is_between_assignments {
                 group.backlogs = history.backlogs(group, now, &mut report_loss);
             }
@@ -243,7 +219,7 @@ impl GroupHistory {
     fn backlogs(
         &mut self,
         group: &Group,
-        now: i64,
+        now: Now,
         mut report_loss: impl FnMut(&Backlog, i64),
     ) -> Vec<Backlog> {
         let mut known = std::mem::take(&mut self.topics);
@@ -260,7 +236,8 @@ impl GroupHistory {
                 group: group.id.to_string(),
                 topic: name.to_string(),
                 members: group.members as i32,
-                idle_ms: (now - self.active_at).max(0),
+                dropouts: group.dropouts,
+                idle_ms: (now.wall.get() - self.active_at).max(0),
                 is_short_lived: self
                     .began_at
                     .is_some_and(|at| self.active_at - at < SHORT_LIVED_MS),
@@ -278,145 +255,6 @@ impl GroupHistory {
         }
         backlogs
     }
-}
-
-impl PartitionHistory {
-    /// Takes a sample of a position whose leader has answered. Returns the number of records that
-    /// were deleted unread since the last one.
-    fn update(
-        &mut self,
-        at: &Position,
-        (start, lag): (Offset, i64),
-        is_waiting: bool,
-        now: i64,
-    ) -> i64 {
-        let lost = if at.is_committed {
-            (start.get() - at.committed.max(self.counted_to).get()).max(0)
-        } else {
-            0
-        };
-        let progress = (at.next(), at.finished);
-        let before = Some(*self).filter(|before| before.progress == progress);
-        // The end of a transaction ends the wait for it, although an aborted one leaves nothing to
-        // commit.
-        let blocker = at.blocker();
-        let since = before.filter(|it| it.blocker == blocker).and_then(|it| it.waiting_since);
-        let end = Offset(start.max(at.committed).get() + lag);
-        *self = Self {
-            progress,
-            blocker,
-            waiting_since: is_waiting.then_some(since.unwrap_or(now)),
-            counted_to: if is_waiting {
-                before.map_or(start, |it| it.counted_to.max(start))
-            } else {
-                end
-            },
-            is_in_gap: start > at.committed && (lost > 0 || before.is_some_and(|it| it.is_in_gap)),
-        };
-        lost
-    }
-}
-
-impl TopicHistory {
-    /// Returns the backlog, without the facts of its group. Returns `None` unless the leaders of
-    /// all partitions have answered, and the group has an offset or something to commit.
-    fn update(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
-        let mut known = positions
-            .iter()
-            .map(|position| {
-                Some((position, position.start?, position.lag?, position.unread_range?))
-            })
-            .collect::<Option<Vec<_>>>()?;
-        let uncommitted = known.iter().filter(|(at, ..)| !at.is_committed);
-        let first_ends = uncommitted.map(|(at, start, lag, _)| {
-            (at.partition, at.first_end.unwrap_or(Offset(start.get() + lag)))
-        });
-        self.first_ends = first_ends.collect();
-        // Members may have begun at the end. They have something to commit only once a record has
-        // arrived after them.
-        known.retain(|(at, .., unread_range)| {
-            at.is_committed || (at.first_end.is_some() && unread_range.first.is_some())
-        });
-        if known.is_empty() {
-            return None;
-        }
-        let has_committed = positions.iter().any(|position| position.is_committed);
-        let mut backlog = Backlog { has_committed, ..Backlog::default() };
-        for (at, start, lag, unread_range) in &known {
-            let first =
-                unread_range.first.map(|first| first.timestamp.max(at.committed_at).min(now));
-            let unseen = PartitionHistory {
-                progress: (at.next(), at.finished),
-                blocker: at.blocker(),
-                waiting_since: first,
-                counted_to: at.committed,
-                is_in_gap: false,
-            };
-            self.partitions.insert_if_absent(at.partition, unseen);
-            let history = self.partitions.get_mut(&at.partition).expect("it was just inserted");
-            let lost = history.update(at, (*start, *lag), first.is_some(), now);
-            if lost > 0 {
-                self.deleted_unread += lost;
-                self.lost_at = Some(now);
-            }
-            backlog.lag += lag;
-            backlog.uncommitted_lag += if at.is_committed { 0 } else { *lag };
-            backlog.is_in_gap |= history.is_in_gap;
-            let stalled_ms = history.waiting_since.map_or(0, |since| now - since);
-            if stalled_ms > backlog.stalled_ms {
-                let index = at.partition.get();
-                backlog.stalled_ms = stalled_ms;
-                backlog.blocked_partition = history.blocker.and(Some(index));
-                backlog.uncommitted_partition = (!at.is_committed).then_some(index);
-            }
-        }
-        self.partitions.shrink_to_fit();
-        backlog.lost_ms = self.lost_at.map(|at| (now - at).max(0));
-        let firsts = known.iter().filter_map(|(.., unread_range)| unread_range.first);
-        backlog.age_ms = firsts.map(|first| now.saturating_sub(first.timestamp).max(0)).max();
-        backlog.expires_ms = expires_ms(positions, backlog.age_ms.unwrap_or(0));
-        let catch_up_ms = self.catch_up_ms(backlog.lag - backlog.uncommitted_lag, now);
-        backlog.catch_up_ms = catch_up_ms
-            .filter(|_| backlog.age_ms.is_some() && backlog.stalled_ms < TREND_WINDOW_MS);
-        Some(Backlog { deleted_unread: self.deleted_unread, ..backlog })
-    }
-
-    fn catch_up_ms(&mut self, lag: i64, now: i64) -> Option<i64> {
-        // Records that retention deletes are no progress.
-        let unread = lag + self.deleted_unread;
-        self.lags.retain(|(at, _)| (0..=TREND_WINDOW_MS).contains(&(now - at)));
-        if self.lags.back().is_none_or(|(at, _)| now - at >= SAMPLE_MS) {
-            self.lags.push_back((now, unread));
-        }
-        let (at, earlier) = self
-            .lags
-            .front()
-            .copied()
-            .filter(|(at, earlier)| now - at >= SAMPLE_MS && *earlier > unread)?;
-        Some((lag as f64 * (now - at) as f64 / (earlier - unread) as f64) as i64)
-    }
-}
-
-/// Returns the time until retention deletes an unread record of a topic. The oldest one has this
-/// age.
-fn expires_ms(positions: &[Position], age_ms: i64) -> Option<i64> {
-    // Members that never commit may well have read the oldest records.
-    let firsts = || {
-        positions
-            .iter()
-            .filter(|position| position.is_committed)
-            .filter_map(|it| it.unread_range?.first)
-    };
-    // A topic's budget deletes the record once the newer records of all partitions fill it.
-    let rate: i64 =
-        positions.iter().filter_map(|position| Some(position.unread_range?.bytes_per_second)).sum();
-    let later: i64 = firsts().map(|first| first.later_bytes).sum();
-    let newer = later.max(rate.saturating_mul(age_ms / 1000));
-    let by_budget = firsts().filter_map(|first| {
-        let until_full = (first.budget? - newer).saturating_mul(1000).checked_div(rate)?;
-        Some(until_full.max(first.kept_ms))
-    });
-    firsts().filter_map(|first| first.expires_ms).chain(by_budget).min().map(|ms| ms.max(0))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use engine::group::{
     self, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request, TypedRequest,
 };
 use protocol::ErrorCode;
+use protocol::extension::Dropouts;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
@@ -57,6 +58,22 @@ impl Groups {
 }
 
 impl Coordinators {
+    /// Returns the recent dropouts from the groups that this broker coordinates, sorted by group.
+    pub(crate) fn dropouts(&self) -> Vec<Dropouts> {
+        let now = self.node.platform.clock.instant();
+        let mut all = Vec::new();
+        for coordinator in self.groups.all() {
+            // Each attempt would block this thread while the disk is slow.
+            if !coordinator.hosted.monitor().is_hung() {
+                all.extend(
+                    coordinator.inspect(|machine| machine.dropouts(now)).unwrap_or_default(),
+                );
+            }
+        }
+        all.sort_by(|a, b| a.group.cmp(&b.group));
+        all
+    }
+
     /// Like [`Groups::call`], for a client. Its tenant reserves memory for the growth of the group,
     /// and gets an error that clients retry if it cannot.
     pub(crate) fn call_group<A: TypedRequest>(

@@ -122,6 +122,7 @@ mod tests {
             kind: listed.kind,
             state: listed.state,
             members: 0,
+            dropouts: 0,
             positions: (0..partitions).map(position).collect(),
             has_all_positions: true,
             assigned_topics: BTreeSet::new(),

@@ -34,6 +34,8 @@ pub struct Group {
     pub state: &'static str,
     /// The number of members.
     pub members: usize,
+    /// The number of its recent dropouts.
+    pub(super) dropouts: i32,
     /// Its positions, sorted by topic and partition.
     pub positions: Vec<Position>,
     /// False if a share coordinator has not responded.
@@ -189,6 +191,7 @@ fn group(
                 kind,
                 state,
                 members,
+                dropouts: 0,
                 positions,
                 has_all_positions: true,
                 assigned_topics,

@@ -151,6 +151,7 @@ impl Coordinators {
                 offset: unread.offset.get(),
                 timestamp: unread.timestamp.get(),
                 expires_ms: [by_time, by_size, by_pressure].into_iter().flatten().min(),
+                retention_ms: policy.retention_ms,
                 budget: policy.budget_bytes,
                 kept_ms: kept.unwrap_or(0),
                 later_bytes,

@@ -14,7 +14,7 @@ pub(super) fn tone_of(key: &str, text: &str) -> Option<Tone> {
         (_, "-") | ("source", "default") => Tone::Dim,
         ("state", state) => return of_state(state),
         ("trend", "caught up" | "reading") => Tone::Good,
-        ("trend", "stopped" | "stuck") => Tone::Bad,
+        ("trend", "stopped" | "stuck" | "rebalancing") => Tone::Bad,
         ("trend", _) => Tone::Warning,
         ("ok" | "passed" | "possible" | "current", "yes") => Tone::Good,
         ("ok" | "passed" | "possible", "no") | ("fenced", "yes") => Tone::Bad,

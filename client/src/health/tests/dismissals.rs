@@ -24,7 +24,6 @@ fn silent_for(seconds: i64) -> Vec<Pipelines> {
 fn a_dismissal_covers_one_occurrence_of_one_warning() {
     let topic = [member("silent_topic:logs", 300)];
     let group = [member("stopped_group:indexer", 30)];
-    let stopped = || Backlog { members: 0, ..stuck() };
     let one_host = || writes(&[every(1, HOUR, 600), every(1, HOUR, 0)]);
     let later =
         TopicWrites { topic: "web".into(), ..writes(&[every(1, HOUR, 70), every(1, HOUR, 0)]) };

@@ -11,9 +11,11 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::consumer as embedded;
+use protocol::extension::DepartureCause;
 
 use super::conversion::{encode_assignment, resolve_partitions};
 use super::{ConsumerGroup, JOIN_EPOCH};
+use crate::group::departures::Departure;
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
@@ -203,6 +205,7 @@ impl Coordinator {
     /// Handles a LeaveGroup. Returns `None` if the group uses the classic protocol.
     pub(in crate::group) fn classic_leave(
         &mut self,
+        now: Now,
         id: &GroupId,
         members: &[LeavingMember],
         out: &mut Out<Self>,
@@ -216,7 +219,13 @@ impl Coordinator {
                 check_holder(id, holder)?;
                 group.members.get_key_value(id).ok_or(ErrorCode::UnknownMemberId)
             });
-            gone.extend(leaves.iter().map(|(id, _)| (*id).clone()));
+            if let Ok((member_id, known)) = leaves
+                && gone.insert(member_id.clone())
+            {
+                let departure =
+                    Departure::of_consumer(member_id, known, DepartureCause::Left, now.instant);
+                self.departures.record(id, departure.with_reason(member.reason.as_deref()));
+            }
             LeftMember {
                 member_id: member.member_id.clone(),
                 instance_id: member.instance_id.clone(),

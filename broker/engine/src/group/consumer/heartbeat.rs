@@ -35,7 +35,7 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) {
         let answer = match request.epoch {
-            LEAVE_EPOCH | STATIC_LEAVE_EPOCH => self.consumer_leaves(request, out),
+            LEAVE_EPOCH | STATIC_LEAVE_EPOCH => self.consumer_leaves(now, request, out),
             _ => self.consumer_joins_or_stays(now, request, out),
         };
         match answer {

@@ -1,10 +1,12 @@
 //! Removes members of the consumer protocol that leave or time out.
 
 use protocol::ErrorCode;
+use protocol::extension::DepartureCause;
 
 use super::draft::Draft;
 use super::heartbeat::no_such_group;
 use super::{PartitionSet, STATIC_LEAVE_EPOCH};
+use crate::group::departures::Departure;
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
 use crate::group::messages::{ApiError, ConsumerHeartbeat, ConsumerHeartbeatReply};
@@ -34,23 +36,24 @@ impl Coordinator {
 
     pub(super) fn consumer_leaves(
         &mut self,
+        now: Now,
         request: &ConsumerHeartbeat,
         out: &mut Out<Self>,
     ) -> Result<ConsumerHeartbeatReply, ApiError> {
         let id = &request.group;
         let member = &request.member_id;
         let group = self.stored.consumer_group(id).ok_or_else(|| no_such_group(id))?;
-        let known = group.members.get(member);
-        let is_static = known.is_some_and(|known| known.instance_id.is_some());
-        if known.is_none() {
+        let Some(known) = group.members.get(member) else {
             let holder = request.instance_id.as_ref().and_then(|instance| group.holder(instance));
             let error = match holder {
                 Some(_) => ErrorCode::FencedInstanceId,
                 None => ErrorCode::UnknownMemberId,
             };
             return Err(ApiError::new(error, format!("Unknown member {member}.")));
-        }
-        if request.epoch == STATIC_LEAVE_EPOCH && is_static {
+        };
+        let departure = Departure::of_consumer(member, known, DepartureCause::Left, now.instant);
+        self.departures.record(id, departure);
+        if request.epoch == STATIC_LEAVE_EPOCH && known.instance_id.is_some() {
             // Its partitions are reserved until its session ends.
             let mut draft = Draft::of(group);
             let mut departed = draft.current(member);
@@ -81,18 +84,18 @@ impl Coordinator {
     /// Returns whether the member existed.
     pub(in crate::group) fn expire_consumer(
         &mut self,
+        now: Now,
         id: &GroupId,
         member: &MemberId,
-        reason: &str,
+        cause: DepartureCause,
         out: &mut Out<Self>,
     ) -> bool {
         let group = self.stored.consumer_group(id);
-        let is_known = group.is_some_and(|group| group.members.contains_key(member));
-        if is_known {
-            tracing::info!(group = %id, %member, reason, "removing a member");
-            self.remove_consumers(id, std::slice::from_ref(member), out);
-        }
-        is_known
+        let Some(known) = group.and_then(|group| group.members.get(member)) else { return false };
+        tracing::info!(group = %id, %member, reason = cause.name(), "removing a member");
+        self.departures.record(id, Departure::of_consumer(member, known, cause, now.instant));
+        self.remove_consumers(id, std::slice::from_ref(member), out);
+        true
     }
 
     pub(super) fn remove_consumers(

@@ -23,6 +23,8 @@ pub struct JoinGroup {
     pub client_id: Arc<str>,
     /// The address of the client, as Kafka prints it: `/127.0.0.1`.
     pub client_host: Arc<str>,
+    /// The port of the client's connection. A process that has restarted has another one.
+    pub client_port: u16,
     /// The unique part of a new member id: a fresh UUID. The caller generates it because the
     /// coordinator is deterministic.
     pub unique: Arc<str>,

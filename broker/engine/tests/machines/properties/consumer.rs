@@ -332,6 +332,7 @@ impl Run {
             instance_id: None,
             client_id: client.to_string().into(),
             client_host: "/h".into(),
+            client_port: 50_000,
             unique: known.starts.to_string().into(),
             session_timeout: Duration::from_secs(30),
             rebalance_timeout: Duration::from_secs(20),

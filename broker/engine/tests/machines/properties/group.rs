@@ -167,6 +167,7 @@ impl Clients {
             instance_id: Self::instance(client),
             client_id: format!("c{client}").into(),
             client_host: "/127.0.0.1".into(),
+            client_port: 50_000,
             unique: self.tickets.to_string().into(),
             session_timeout: Duration::from_secs(6 + u64::from(variant % 7) * 6),
             rebalance_timeout: Duration::from_secs(u64::from(variant % 11) * 8),

@@ -218,6 +218,7 @@ impl Scenario {
             instance_id: client.instance.as_deref().map(InstanceId::new),
             client_id: who.as_str().into(),
             client_host: "/127.0.0.1".into(),
+            client_port: 50_000,
             unique: (self.tickets + 1).to_string().into(),
             session_timeout: session,
             rebalance_timeout: duration(command.or("rebalance", "60s"))?,

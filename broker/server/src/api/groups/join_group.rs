@@ -30,6 +30,7 @@ impl Api for JoinGroupRequest {
         let client = Client {
             id: call.client_id(),
             host: call.peer.address.ip(),
+            port: call.peer.address.port(),
             unique: call.broker.node.platform.random.uuid(),
         };
         let join =
@@ -45,6 +46,7 @@ const REASON_LENGTH_MAX: usize = 255;
 struct Client<'a> {
     id: &'a str,
     host: IpAddr,
+    port: u16,
     /// Makes the id of a new member unique.
     unique: Uuid,
 }
@@ -64,6 +66,7 @@ fn join(version: i16, client: &Client<'_>, request: &JoinGroupRequest) -> group:
         instance_id: request.group_instance_id.as_ref().map(copied),
         client_id: client.id.into(),
         client_host: format!("/{}", client.host).into(),
+        client_port: client.port,
         unique: client.unique.to_string().into(),
         session_timeout: duration(request.session_timeout_ms),
         rebalance_timeout: duration(rebalance_timeout),
@@ -112,8 +115,12 @@ mod tests {
     use super::*;
 
     fn requested(version: i16, request: &JoinGroupRequest) -> group::JoinGroup {
-        let client =
-            Client { id: "c", host: Ipv4Addr::LOCALHOST.into(), unique: Uuid::from_u128(1) };
+        let client = Client {
+            id: "c",
+            host: Ipv4Addr::LOCALHOST.into(),
+            port: 1,
+            unique: Uuid::from_u128(1),
+        };
         join(version, &client, request)
     }
 

@@ -3,9 +3,18 @@
 use std::collections::BTreeSet;
 
 use engine::group::GroupId;
+use engine::machine::Instant;
 use protocol::extension::{FirstUnread, UnreadRecords};
+use protocol::ids::{Offset, PartitionIndex, TimestampMs};
 
 use super::*;
+use crate::coordinators::positions::Position;
+
+mod trends;
+
+fn now(second: i64) -> Now {
+    Now { instant: Instant(Duration::from_secs(second as u64)), wall: TimestampMs(second * 1000) }
+}
 
 fn topic(name: &str) -> TopicName {
     TopicName::new(name).expect("a name")
@@ -24,6 +33,7 @@ fn group(offsets: &[Option<i64>]) -> Group {
         assigned_topics: BTreeSet::new(),
         state: "Stable",
         members: 1,
+        dropouts: 0,
         positions: positions.collect(),
         backlogs: Vec::new(),
     }
@@ -64,7 +74,7 @@ fn measure(backlogs: &mut Backlogs, second: i64, group: Group, log: Log) -> Opti
             ..UnreadRecords::default()
         });
     }
-    backlogs.fill(&mut groups, second * 1000, |_, _| {});
+    backlogs.fill(&mut groups, now(second), |_, _| {});
     groups[0].backlogs.pop()
 }
 
@@ -196,7 +206,7 @@ fn a_group_without_members_is_active_only_after_it_was_seen_to_commit() {
 fn a_group_keeps_its_problems_between_its_samples_until_it_is_gone() {
     let backlogs = &mut Backlogs::default();
     sample(backlogs, 1_000, 0, [0, 100, 200], 100);
-    backlogs.fill(&mut [], 5_000_000, |_, _| {});
+    backlogs.fill(&mut [], now(5_000), |_, _| {});
     backlogs.keep_only(&[empty_group()], 5_000_000);
     assert_eq!(backlogs.needing_attention().len(), 1);
     backlogs.keep_only(&[], 5_010_000);

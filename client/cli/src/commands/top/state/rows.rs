@@ -208,7 +208,7 @@ fn trend(trend: LagTrend) -> Value {
     let tone = match trend {
         LagTrend::Abandoned => Tone::Dim,
         LagTrend::CaughtUp | LagTrend::Reading => Tone::Good,
-        LagTrend::Stuck => Tone::Bad,
+        LagTrend::Stuck | LagTrend::Rebalancing => Tone::Bad,
         _ => Tone::Warning,
     };
     Value::State(tone, trend.name())
