@@ -92,6 +92,7 @@ impl TranscriptRunner {
             .env_clear()
             .env("PATH", format!("{}:{path}", self.bin.path().display()))
             .env("HOME", self.dir.path())
+            .env("TZ", "UTC")
             .env("TMPDIR", self.dir.path())
             .env("DIR", self.dir.path())
             .env("LOG_DIR", self.broker.properties().log_dir())
@@ -145,6 +146,7 @@ fn placeholders(broker: &Sapwood, dir: &Path) -> Result<Vec<(Regex, &'static str
         // Base64 for URLs: an id may begin or end with a dash.
         (r"(?:\b\w|\B-)[A-Za-z0-9_-]{20}(?:\w\b|-\B)".into(), "{id}"),
         (r"\b1[0-9]{12}\b".into(), "{ms}"),
+        (r"\b[0-9]{4}-[0-9-]{5}T[0-9:]{8}(?:\.[0-9]+)?Z".into(), "{time}"),
     ];
     let with_padding = |(pattern, name): (String, &'static str)| {
         Ok((Regex::new(&format!(r"( {{2,}})?(?:{pattern})( {{2,}})?"))?, name))

@@ -3,7 +3,6 @@
 use clap::Args;
 use client::consumer::Record;
 use client::filter::{Conditions, Filter, Text, TimeRange};
-use client::time_spec::TimeSpec;
 use protocol::ids::TimestampMs;
 use regex::bytes::Regex;
 use schemas::Part;
@@ -15,20 +14,21 @@ use crate::parse::header;
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Filters")]
 pub(super) struct FilterArgs {
-    /// Only records whose JSON fields and headers meet these conditions, such as 'log.level=error
-    /// status>=500'
-    #[arg(long = "where", value_name = "CONDITIONS")]
+    /// Only records with these words, JSON fields and headers, such as 'refused level=error
+    /// status=500,503 host:web-*'
+    #[arg(long = "where", value_name = "CONDITIONS", allow_hyphen_values = true)]
     conditions: Option<Conditions>,
-    /// Only records whose value contains this text
+    /// Only records whose value contains this text, in any case
     #[arg(long, value_name = "TEXT")]
     value_contains: Option<Text>,
-    /// Only records whose key contains this text
+    /// Only records whose key contains this text, in any case
     #[arg(long, value_name = "TEXT")]
     key_contains: Option<Text>,
-    /// Only records with this timestamp or a later one, such as 2026-01-31T12:00 (UTC) or -1h
+    /// Only records with this timestamp or a later one, such as 2026-01-31T12:00 (local) or -1h
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) from: Option<TimestampMs>,
-    /// Only records with an earlier timestamp; stops at the current end of the partitions
+    /// Only records with an earlier timestamp; reading stops an hour after it, unless -o has an
+    /// end
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     pub(super) to: Option<TimestampMs>,
     /// Only records whose value matches this regular expression
@@ -45,13 +45,34 @@ pub(super) struct FilterArgs {
 impl FilterArgs {
     /// Returns a function that tells whether a record matches all arguments.
     pub(super) fn matcher(&self) -> impl Fn(&Record) -> bool {
-        let filter = Filter {
+        let filter = self.filter();
+        move |record| filter.matches(record) && self.matches_patterns(record)
+    }
+
+    /// Returns the arguments that the console has too.
+    pub(super) fn filter(&self) -> Filter {
+        Filter {
             key: self.key_contains.clone().unwrap_or_default(),
             value: self.value_contains.clone().unwrap_or_default(),
             conditions: self.conditions.clone().unwrap_or_default(),
             times: TimeRange { from: self.from, to: self.to },
-        };
-        move |record| filter.matches(record) && self.matches_patterns(record)
+        }
+    }
+
+    /// Returns whether any filter is given.
+    pub(super) fn is_given(&self) -> bool {
+        let has_times = self.from.is_some() || self.to.is_some();
+        has_times || !self.inspected_parts().is_empty() || !self.headers.is_empty()
+    }
+
+    /// Returns the names of the given arguments that [`Self::matches_patterns`] checks.
+    pub(super) fn pattern_flags(&self) -> impl Iterator<Item = &'static str> {
+        let flags = [
+            ("--grep", self.grep.is_some()),
+            ("--key", self.key.is_some()),
+            ("--header", !self.headers.is_empty()),
+        ];
+        flags.into_iter().filter(|(_, is_given)| *is_given).map(|(name, _)| name)
     }
 
     /// Returns the parts of a record whose content the arguments look at.
@@ -68,7 +89,7 @@ impl FilterArgs {
 
     /// Checks the arguments that only the commands have. A missing key or value does not match any
     /// expression.
-    fn matches_patterns(&self, record: &Record) -> bool {
+    pub(super) fn matches_patterns(&self, record: &Record) -> bool {
         let matches = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|p| bytes.is_some_and(|bytes| p.is_match(bytes)))
         };
@@ -84,5 +105,5 @@ impl FilterArgs {
 }
 
 fn time(text: &str) -> Result<TimestampMs, String> {
-    text.parse::<TimeSpec>().map(|time_spec| time_spec.timestamp(clock::now()))
+    clock::parse(text).map(|time_spec| time_spec.timestamp(clock::now()))
 }

@@ -44,6 +44,7 @@ use tokio::runtime::Runtime;
 
 pub use args::{AcksArg, Codec, DurationArg};
 pub use brokers::BrokerArgs;
+pub use clock::local_zone;
 pub use commands::Commands;
 pub use failure::{Exit, Failure};
 pub use leading_flags::move_leading_flags;

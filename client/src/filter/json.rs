@@ -9,6 +9,8 @@ use memchr::{memchr, memchr2};
 
 /// The depth of the deepest field that can be found. Each level reads its part of the text again.
 const DEPTH_MAX: usize = 16;
+/// The length of the longest path that [`Json::for_each_field`] visits.
+const PATH_BYTES_MAX: usize = 256;
 
 /// The text of one value.
 #[derive(Clone, Copy, Debug)]
@@ -21,12 +23,65 @@ impl<'a> Json<'a> {
         matches!(text.first(), Some(b'{' | b'[')).then_some(Self(text))
     }
 
-    /// Calls `each` with the value of a field, or with each element if it is an array.
+    /// Calls `each` with the value of a field, or with each element if it is an array. Returns
+    /// whether the field exists.
     ///
     /// A dot in the path either separates two names, or belongs to one, as in the events of many
     /// loggers.
-    pub(super) fn for_each_value(self, path: &str, each: &mut dyn FnMut(Self)) {
-        self.for_each_value_within(path.as_bytes(), DEPTH_MAX, each);
+    pub(super) fn for_each_value(self, path: &str, each: &mut dyn FnMut(Self)) -> bool {
+        self.for_each_value_within(path.as_bytes(), DEPTH_MAX, each)
+    }
+
+    /// Calls `each` with the path and the value of the fields at all depths.
+    pub(super) fn for_each_field(self, each: &mut dyn FnMut(&[u8], Self)) {
+        self.for_each_field_within(&mut Vec::new(), DEPTH_MAX, each);
+    }
+
+    /// Calls `each` with the elements of an array, or else with this value.
+    pub(super) fn for_each_element(self, each: &mut dyn FnMut(Self)) {
+        if self.is_array() {
+            for item in self.items() {
+                each(item);
+            }
+        } else {
+            each(self);
+        }
+    }
+
+    /// `path` is that of this value, with a dot after it unless it is empty.
+    fn for_each_field_within(
+        self,
+        path: &mut Vec<u8>,
+        depth: usize,
+        each: &mut dyn FnMut(&[u8], Self),
+    ) {
+        let Some(depth) = depth.checked_sub(1) else { return };
+        if self.is_array() {
+            for item in self.flattened() {
+                item.for_each_field_within(path, depth, each);
+            }
+            return;
+        }
+        let parent_length = path.len();
+        let mut items = self.items();
+        while let Some(name) = items.next() {
+            let rest = Self(items.rest());
+            let value = items.next();
+            let name = name.text();
+            if parent_length + name.len() <= PATH_BYTES_MAX {
+                path.extend_from_slice(&name);
+                if let Some(value) = value {
+                    each(path, value);
+                }
+                path.push(b'.');
+                // A value that is truncated still has its first fields.
+                value.unwrap_or(rest).for_each_field_within(path, depth, each);
+                path.truncate(parent_length);
+            }
+            if value.is_none() {
+                break;
+            }
+        }
     }
 
     /// Returns whether the field exists. The text may go on after this value.
@@ -50,12 +105,7 @@ impl<'a> Json<'a> {
                 return true;
             }
             match (items.next(), inner) {
-                (Some(value), Some([])) if value.is_array() => {
-                    for item in value.items() {
-                        each(item);
-                    }
-                }
-                (Some(value), Some([])) => each(value),
+                (Some(value), Some([])) => value.for_each_element(each),
                 (Some(_), _) => continue,
                 (None, _) => break,
             }
@@ -87,6 +137,14 @@ impl<'a> Json<'a> {
 
     pub(super) fn is_string(self) -> bool {
         self.0.starts_with(b"\"")
+    }
+
+    pub(super) fn is_object(self) -> bool {
+        self.0.starts_with(b"{")
+    }
+
+    pub(super) fn has_escapes(self) -> bool {
+        memchr(b'\\', self.0).is_some()
     }
 
     fn is_array(self) -> bool {

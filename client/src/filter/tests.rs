@@ -1,7 +1,7 @@
 use bytes::Bytes;
 use proptest::prelude::*;
 use protocol::batch::{Header, TimestampType};
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition};
 
 use super::number::Number;
 use super::*;
@@ -41,10 +41,138 @@ fn conditions_find_fields_by_their_paths() {
     ] {
         assert!(filter(conditions).matches(&record(EVENT)), "{conditions}");
     }
-    for conditions in
-        ["level=info", "id=9007199254740992", "status>504", "tags!=x", "missing<1", "name=a"]
-    {
+    for conditions in ["level=info", "id=9007199254740992", "status>504", "tags!=x", "missing<1"] {
         assert!(!filter(conditions).matches(&record(EVENT)), "{conditions}");
+    }
+}
+
+const LOG_LINE: &str = r#"{"log": {"level": "ERROR"}, "status": 503, "host": {"name": "web-10"},
+    "message": "Connection refused by 10.0.0.12 at 12:30\nfile not found (a*b)", "trace": null,
+    "url": "https://shop/cart?id=1", "spans": [{"kind": "db"}], "name": "Σίσυφος"}"#;
+
+#[test]
+fn searches_mean_what_they_mean_in_kibana() {
+    for (search, is_match) in [
+        ("connection refused", true),
+        ("refused connection", true),
+        ("connection accepted", false),
+        ("\"CONNECTION refused\"", true),
+        ("\"refused connection\"", false),
+        ("conn*used", true),
+        ("\"conn*used\"", false),
+        ("\"a*b\"", true),
+        ("file not found", true),
+        ("12:30 https://shop/cart?id=1", true),
+        ("status=500,503", true),
+        ("status = 500, 503", true),
+        ("status=500,502", false),
+        ("status!=500,503", false),
+        ("status:(500 or 503)", true),
+        ("status:50", false),
+        ("status=5*", true),
+        ("status:>=500", true),
+        ("\"status\": 503", true),
+        ("level=error", true),
+        ("Log.Level: \"error\"", true),
+        ("level!=error", false),
+        ("evel=error", false),
+        ("kind=db", true),
+        // The field with exactly this path hides `host.name`.
+        ("name=web-10", false),
+        ("name=ΣΊΣΥΦΟΣ", true),
+        ("message=refused", false),
+        ("message:refused", true),
+        ("message:\"connection refused\"", true),
+        ("message:refuse", false),
+        ("message:refuse*", true),
+        ("message:*fused", true),
+        ("message:10.0.0.1", false),
+        ("message~fus,xyz", true),
+        ("host.name:web-1", false),
+        ("host.name=web-*0", true),
+        ("host.name=web-1*10", false),
+        ("host:* level=* _exists_:status", true),
+        ("trace:*", false),
+        ("missing!=*", true),
+        ("header:Source:WEB header:source=*", true),
+        ("level:error AND status:500", false),
+        ("level:info or status:503", true),
+        ("level:info AND status:503 || refused", true),
+        ("level:info && (status:503 OR refused)", false),
+        ("not level:info and not timeout", true),
+        ("NOT refused", false),
+        ("NOT(level:info OR level:error)", false),
+        ("-level:info !timeout", true),
+        ("-refused", false),
+    ] {
+        let event = record(LOG_LINE);
+        let parsed = filter(search);
+        assert_eq!(parsed.matches(&event), is_match, "{search}");
+        assert_eq!(Explanation::default().matches(&parsed, &event), is_match, "{search}");
+        let printed = parsed.conditions.to_string();
+        assert_eq!(filter(&printed).matches(&event), is_match, "{search} as {printed}");
+    }
+}
+
+#[test]
+fn matches_are_marked_in_any_case() {
+    let marked = |search: &str, name: &str, text: &'static str| {
+        let marks = filter(search).marks_in_field(name, text);
+        Vec::from_iter(marks.into_iter().map(|mark| &text[mark]))
+    };
+    assert_eq!(marked("müller -said", "", "so MÜLLER said"), ["MÜLLER"]);
+    assert_eq!(marked("message:web", "message", "a webhook of Web-1"), ["Web"]);
+    assert_eq!(marked("level=info,error", "log.level", "ERROR"), ["ERROR"]);
+    assert!(marked("level=error", "message", "error").is_empty());
+}
+
+#[test]
+fn an_empty_result_names_the_condition_that_no_record_meets() {
+    let other = r#"{"log": {"level": "info"}, "status": 200}"#;
+    for (search, expected) in [
+        ("timeout", "searched 2 records, and none matches `timeout`"),
+        ("level=fatal", r#"; in a sample of 2 records, "level" is "ERROR" or "info""#),
+        ("levle=error", r#"has no field "levle"; did you mean "log.level"?"#),
+        (
+            "status>500 level=info",
+            "some match `level=info`, but none of those matches `status>500`",
+        ),
+        ("zzz=1", r#"has no field "zzz", but "host.name", "log.level", "#),
+        ("panic: oops", "a text with a colon needs double quotes"),
+        ("header:sorce=web", r#"did you mean "header:source"?"#),
+    ] {
+        let parsed = filter(search);
+        let mut whole = Explanation::default();
+        for value in [other, LOG_LINE] {
+            let mut part = whole.for_part();
+            assert!(!part.matches(&parsed, &record(value)), "{search}");
+            whole.merge(&part);
+        }
+        let text = whole.failed_clause(&parsed);
+        assert!(text.contains(expected), "{search}: {text}");
+    }
+}
+
+#[test]
+fn an_explanation_stays_small_whatever_the_records_are() {
+    let parsed = filter("id=none");
+    let mut explanation = Explanation::default();
+    for number in 0..300 {
+        let long = format!("{number}{}", "x".repeat(1_000));
+        let fields = String::from_iter((0..9).map(|field| format!(r#""f{number}.{field}":1,"#)));
+        explanation.matches(&parsed, &record(format!(r#"{{{fields}"{long}":1,"id":"{long}"}}"#)));
+    }
+    assert!(format!("{explanation:?}").len() < 10_000);
+    assert!(explanation.failed_clause(&parsed).len() < 1_000);
+}
+
+/// A search that backtracks, or tries each position again, would not end.
+#[test]
+fn repetitive_records_and_patterns_take_linear_time() {
+    let event = record(format!(r#"{{"m":"{}"}}"#, "ab ".repeat(100_000)));
+    let words = format!("m:\"{}a\"", "ab ".repeat(30_000));
+    for search in ["m=*a*a*a*a*a*a*a*bb", "ab*ab*ab*ab*ab*ab*ab*ab*c", words.as_str()] {
+        assert!(!filter(search).matches(&event));
     }
 }
 
@@ -79,27 +207,40 @@ fn numbers_are_compared_exactly_however_they_are_written() {
 fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
     let is_found =
         |text: &str| Filter { value: text.into(), ..Filter::default() }.matches(&record(EVENT));
-    for text in ["", "u00fc", "Müller", "error", "\"status\": 504", "[ \"x\","] {
+    for text in ["", "u00fc", "Müller", "MÜLLER", "Error", "\"status\": 504", "[ \"x\","] {
         assert!(is_found(text), "{text}");
     }
-    assert!(!is_found("müller") && !is_found("y  z"));
+    assert!(!is_found("muller") && !is_found("y  z"));
 }
 
 #[test]
 fn malformed_conditions_are_refused() {
     for text in [
-        "oops",
         "=1",
-        "a b=1",
         "a=\"open",
-        "a!1",
         "a==1",
         "a!==1",
         "a=>1",
         "a=1,b=2",
         "a=1&&b>2",
         "a='b'",
+        "a=",
+        "a=1,",
+        "a>1,2",
+        "a:[1 TO 2]",
+        "a:(1 AND 2)",
+        "a.*=1",
+        "(a=1",
+        "a=1)",
+        "()",
+        "a=1 AND",
+        "OR a=1",
+        "NOT",
         &"a=1 ".repeat(21),
+        &format!("a={}1", "1,".repeat(50)),
+        &"a*".repeat(9),
+        &"(".repeat(100_000),
+        &"NOT ".repeat(100_000),
     ] {
         assert!(text.parse::<Conditions>().is_err(), "{text}");
     }
@@ -110,6 +251,9 @@ fn a_required_value_replaces_its_opposite() {
     let mut conditions = filter("a!=1 b~1").conditions;
     conditions.require("a", true, "1").expect("within the limit");
     assert_eq!(conditions.to_string(), "b~1 a=1");
+    let mut conditions = filter("x or could not").conditions;
+    conditions.require("a", true, "1,*").expect("within the limit");
+    assert_eq!(conditions.to_string(), r#"(x OR (could "not")) a="1,*""#);
 }
 
 #[test]
@@ -144,6 +288,18 @@ proptest! {
     }
 
     #[test]
+    fn any_search_is_refused_or_keeps_its_meaning_when_printed(
+        search in r#"(a|b|1|not|NOT|or|and| | | |[()",:=!*-]){0,10}"#
+    ) {
+        if let Ok(conditions) = search.parse::<Conditions>() {
+            let printed = conditions.to_string();
+            let event = record(r#"{"a":1,"c":"not"}"#);
+            let is_match = Filter { conditions, ..Filter::default() }.matches(&event);
+            prop_assert_eq!(filter(&printed).matches(&event), is_match, "{}", printed);
+        }
+    }
+
+    #[test]
     fn short_numbers_compare_as_floats_do(pair in [NUMBER, NUMBER]) {
         let [left, right] = pair.each_ref().map(|text| Number::parse(text.as_bytes()).expect(text));
         let [a, b] = pair.each_ref().map(|text| text.parse::<f64>().expect(text));
@@ -154,6 +310,7 @@ proptest! {
     fn malformed_json_causes_no_panic(value in r#"\{[\[\]{}"\\:, a.1]{0,30}"#) {
         let filter = Filter { value: "a, \"".into(), ..Filter::default() };
         filter.matches(&record(value.clone()));
+        self::filter("a>0").matches(&record(value.clone()));
         texts("a.a", &record(value), 9);
     }
 }

@@ -1,85 +1,97 @@
 //! Text that a key or value must contain.
 
 use std::ops::Range;
-use std::sync::LazyLock;
 
-use memchr::memchr;
-use memchr::memmem::{self, Finder};
+use memchr::{memchr, memmem};
 
+use super::candidate::{Candidate, RequiredLiteral};
 use super::json::Json;
+use super::pattern::{Pattern, Scope};
 
-/// A case-sensitive search text. The empty text matches everything.
+/// A search text, which is found in any case. The empty text matches everything.
 #[derive(Clone, Debug, Default)]
 pub struct Text(Option<Box<Needle>>);
 
 #[derive(Clone, Debug)]
 struct Needle {
-    whole: Finder<'static>,
+    text: String,
+    pattern: Pattern,
     literal: RequiredLiteral,
     /// The text without the spaces around its punctuation, if it has both.
     compacted: Option<Vec<u8>>,
 }
 
-/// The longest part of a search text that JSON encoders write unchanged, whatever their spacing and
-/// escaping. It serves as a prefilter.
-#[derive(Clone, Debug)]
-pub(super) struct RequiredLiteral(Finder<'static>);
-
 impl From<&str> for Text {
     fn from(text: &str) -> Self {
-        let bytes = text.as_bytes();
-        let is_spaced =
-            bytes.iter().any(u8::is_ascii_whitespace) && bytes.iter().any(is_punctuation);
-        let needle = || Needle {
-            whole: Finder::new(bytes).into_owned(),
-            literal: RequiredLiteral::of(text),
-            compacted: is_spaced.then(|| compacted(bytes)),
-        };
-        Self((!text.is_empty()).then(needle).map(Box::new))
+        Self::of_parts(&[text])
     }
 }
 
 impl Text {
     /// Returns the byte ranges at which the text occurs literally.
     pub fn marks(&self, text: &str) -> Vec<Range<usize>> {
-        let Some(needle) = &self.0 else { return Vec::new() };
-        let length = needle.whole.needle().len();
-        needle.whole.find_iter(text.as_bytes()).map(|at| at..at + length).collect()
+        self.0.as_ref().map_or_else(Vec::new, |needle| needle.pattern.marks(text))
+    }
+
+    /// Joins the parts with wildcards.
+    pub(super) fn of_parts(parts: &[&str]) -> Self {
+        let text = parts.join("*");
+        if text.is_empty() {
+            return Self(None);
+        }
+        let bytes = text.as_bytes();
+        let is_spaced =
+            bytes.iter().any(u8::is_ascii_whitespace) && bytes.iter().any(is_punctuation);
+        Self(Some(Box::new(Needle {
+            pattern: Pattern::new(parts, Scope::Anywhere),
+            literal: RequiredLiteral::of(&text),
+            compacted: is_spaced.then(|| compacted(&folded(bytes))),
+            text,
+        })))
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        self.0.as_ref().map_or("", |needle| &needle.text)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_none()
     }
 
     pub(super) fn is_in(&self, bytes: &[u8]) -> bool {
-        self.0.as_ref().is_none_or(|needle| needle.whole.find(bytes).is_some())
+        self.0.as_ref().is_none_or(|needle| needle.pattern.matches(&folded(bytes)))
+    }
+
+    /// The prefilter of [`Self::is_in_value`].
+    pub(super) fn may_be_in_value(&self, candidate: &Candidate<'_>) -> bool {
+        self.0.as_ref().is_none_or(|needle| candidate.may_contain(&needle.literal))
     }
 
     /// Like [`Self::is_in`], but also finds text that was copied from JSON as it is displayed:
     /// indented, and without escapes.
-    pub(super) fn is_in_value(&self, value: &[u8]) -> bool {
+    pub(super) fn is_in_value(&self, candidate: &Candidate<'_>) -> bool {
         let Some(needle) = &self.0 else { return true };
-        if !needle.literal.may_be_in(value) {
+        if !candidate.may_contain(&needle.literal) {
             return false;
         }
+        // Folding the letters outside ASCII is slow, and most searches have none.
+        let fully_folded = (!needle.text.is_ascii()).then(|| folded(candidate.value()));
+        let value = fully_folded.as_deref().unwrap_or_else(|| candidate.lowercase_value());
         let is_displayed = |json: Json<'_>| {
             let is_in_compacted = |part: &Vec<u8>| memmem::find(&compacted(value), part).is_some();
-            let is_in_string = |string: Json<'_>| self.is_in(&string.text());
+            let is_in_string =
+                |string: Json<'_>| string.has_escapes() && self.is_in(&string.text());
             needle.compacted.as_ref().is_some_and(is_in_compacted)
                 || (memchr(b'\\', value).is_some() && json.strings().any(is_in_string))
         };
-        self.is_in(value) || Json::document(value).is_some_and(is_displayed)
+        needle.pattern.matches(value) || Json::document(value).is_some_and(is_displayed)
     }
 }
 
-impl RequiredLiteral {
-    pub(super) fn of(text: &str) -> Self {
-        let parts = text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c));
-        Self(Finder::new(parts.max_by_key(|part| part.len()).unwrap_or_default()).into_owned())
-    }
-
-    /// Returns false if the text is certainly not in this JSON.
-    pub(super) fn may_be_in(&self, json: &[u8]) -> bool {
-        // Encoders do not escape letters, but a record must not be able to hide from a search.
-        static ESCAPED_ASCII: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\\u00"));
-        self.0.find(json).is_some() || ESCAPED_ASCII.find(json).is_some()
-    }
+fn folded(text: &[u8]) -> Vec<u8> {
+    let mut folded = Vec::new();
+    Scope::Anywhere.prepare(text, &mut folded);
+    folded
 }
 
 fn is_punctuation(byte: &u8) -> bool {

@@ -19,6 +19,8 @@ pub fn remove_inherited_settings(command: &mut Command) {
     for (name, _) in std::env::vars().filter(|(name, _)| ours(name)) {
         command.env_remove(name);
     }
+    // Times must not depend on the zone of the machine.
+    command.env("TZ", "UTC");
 }
 
 /// The result of a command.

@@ -27,6 +27,7 @@ mod queues;
 mod responses;
 mod retention;
 mod schemas;
+mod search;
 mod security;
 mod server_config;
 mod signals;

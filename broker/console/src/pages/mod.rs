@@ -24,6 +24,7 @@ mod highlight;
 mod histogram;
 mod layout;
 mod new_topic;
+mod no_match;
 mod numbers;
 mod overview;
 mod paging;

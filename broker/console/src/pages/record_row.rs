@@ -116,7 +116,7 @@ fn expanding_cell(
             }
             @if let Some(event) = &record.event {
                 @if !leads_with_message { div.more.lines { (in_field(event.field, &event.message, filter)) } }
-                @for trace in &event.traces { div.more.lines { (marked(trace, filter.value.marks(trace))) } }
+                @for trace in &event.traces { div.more.lines { (in_field("", trace, filter)) } }
             }
             div.text.json[record.has_fields] { (value(record, filter)) }
             div.notes {
@@ -152,7 +152,7 @@ pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
         Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => {
             highlight::json(json, filter)
         }
-        Some(text) => marked(text, filter.value.marks(text)),
+        Some(text) => in_field("", text, filter),
         None => data(None),
     }
 }

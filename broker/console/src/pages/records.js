@@ -116,6 +116,7 @@ function countAll(chart) {
     setText(find(".summary"), update.summary);
     chart.innerHTML = update.histogram;
     if (!isCutShort || table.tBodies[table.tBodies.length - 1] !== found) return;
+    setText(find("[data-reason]"), update.reason ?? "");
     // The search begins again, so it takes a moment to catch up with the page.
     if (update.rows !== null) latest = parseRows(update.rows);
     if (latest && (update.next !== null || latest.length >= found.rows.length)) {

@@ -17,7 +17,7 @@ use super::record_query::{self, NO_COLUMNS, SAMPLE, SEARCH_FIELDS, repeat};
 use super::record_row::{data, head, more_headers, rows, value};
 use super::selection::{Selection, require_read};
 use super::topic::heading;
-use super::{numbers, search_bar, times};
+use super::{no_match, numbers, search_bar, times};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
 use crate::search::{Found, PartitionRange, Search};
@@ -44,6 +44,8 @@ struct Results<'a> {
     held_back: i64,
     /// True if the search ends before the end of a log, which is well past the time range.
     stops_early: bool,
+    /// The reason why there are no rows, if the search is complete.
+    reason: Option<String>,
     /// True if the leaders of all selected partitions have answered.
     has_all_leaders: bool,
 }
@@ -130,6 +132,13 @@ impl<'a> Results<'a> {
             decoder.columns =
                 record_query::usual_columns(cluster_query, &context.allowance, sample).await;
         }
+        let mut reason = None;
+        if records.is_empty() && !found.is_truncated && !found.has_gaps && has_all_leaders {
+            let filter = &search.filter;
+            reason =
+                no_match::reason(cluster_query, &selection, fields, filter, &found.explanation)
+                    .await;
+        }
         let columns = decoder.columns.clone();
         let records = decoder.decode_all(cluster_query, &context.allowance, records).await;
         Ok(Self {
@@ -144,6 +153,7 @@ impl<'a> Results<'a> {
             ends,
             held_back,
             stops_early,
+            reason,
             has_all_leaders,
         })
     }
@@ -208,7 +218,10 @@ impl<'a> Results<'a> {
                     thead { (head(&self.columns, &self.selection)) }
                     tbody { (self.rows) }
                 }
-                p.none { "No matching records." }
+                p.none {
+                    "No matching records. "
+                    span data-reason { @if let Some(reason) = &self.reason { (times::sentence(reason)) } }
+                }
             }
         }
     }

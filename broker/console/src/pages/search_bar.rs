@@ -40,7 +40,7 @@ pub(super) fn form(context: &PageContext, topic: &str) -> Markup {
             // The Enter key presses the first button, which must not be a preset.
             button hidden {}
             (text_box("value", "Value contains", "Search for text"))
-            (text_box("where", "Fields and headers match", "Filter: log.level=error status>=500"))
+            (text_box("where", "Fields and headers match", "Filter: level=error status=500,503"))
             details.menu name="menu" { summary { span { (range_label(fields)) } } (time_range(context)) }
             details.menu name="menu" {
                 summary { "Options" @if selecting > 0 { span.badge.planned { (selecting) } } }
@@ -89,8 +89,11 @@ fn options(context: &PageContext) -> Markup {
             (context.select("Order", "order", &[("", "Newest first"), ("oldest", "Oldest first")]))
             (format_fields(context, "Show values as"))
             p.whole.quiet {
-                "A filter compares with " code { "= != > >= < <=" } ", or looks for a part with " code { "~ !~" } ". A path such as " code { "host.name" }
-                " names a JSON field, and " code { "header:trace-id" } " a header. The column " code { "-" } " shows whole values."
+                "A filter has words, " code { "\"phrases\"" } " and conditions, in any case: " code { "level=error" } " is the whole value, "
+                code { "message:refused" } " a word in it, and " code { "message~fuse" } " any part. There are also " code { "!= !~ > >= < <=" }
+                ", lists such as " code { "status=500,503" } ", the wildcard " code { "*" } ", " code { "AND OR NOT" } " and parentheses. "
+                "A JSON field is named by its path, such as " code { "log.level" } ", or by its last part, and a header as " code { "header:trace-id" }
+                ". The column " code { "-" } " shows whole values."
                 " Open and aborted transactions are hidden."
             }
         }

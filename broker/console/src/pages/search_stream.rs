@@ -25,7 +25,7 @@ use super::ranges::{Extents, Narrowed, remaining_text};
 use super::record_row::rows;
 use super::selection::Selection;
 use super::tail::credential_of;
-use super::{histogram, numbers, record_query, top_values, words};
+use super::{histogram, no_match, numbers, record_query, top_values, words};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
 use crate::search::{Goal, Scan, Search};
@@ -77,6 +77,8 @@ struct Update {
     next: Option<String>,
     /// The reasons why records may be missing.
     notes: Vec<String>,
+    /// The reason why nothing has matched, in the last line of a search that counts all matches.
+    reason: Option<String>,
     /// True in the last line. A response that ends without it has failed.
     done: bool,
 }
@@ -184,6 +186,15 @@ impl Stream {
             notes.push(refusal().1);
         }
         let stats = &self.scan.stats;
+        let done = self.scan.is_done();
+        let mut reason = None;
+        if done && self.goal == Goal::Count && stats.matches == 0 && notes.is_empty() {
+            let fields = &self.context.fields;
+            let filter = &self.search.filter;
+            let query = &self.cluster_query;
+            reason =
+                no_match::reason(query, &self.selection, fields, filter, &stats.explanation).await;
+        }
         Some(Update {
             progress: 1.0 - self.scan.offsets_left() as f64 / self.offsets.max(1) as f64,
             scanned: stats.scanned,
@@ -198,7 +209,8 @@ impl Stream {
             rows: rows.unwrap_or_default(),
             values,
             notes,
-            done: self.scan.is_done(),
+            reason,
+            done,
         })
     }
 

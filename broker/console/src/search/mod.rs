@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::consumer::Record;
-use client::filter::Filter;
+use client::filter::{Explanation, Filter};
 use http_server::Allowance;
 use protocol::ids::TopicPartition;
 use server::scheduling::{Reservation, TenantLimiter};
@@ -73,6 +73,7 @@ pub(crate) struct Found {
     pub(crate) remaining: Vec<PartitionRange>,
     /// The number of records that were compared.
     pub(crate) scanned: u64,
+    pub(crate) explanation: Explanation,
     /// True if records that have not been scanned may still belong on the page.
     pub(crate) is_truncated: bool,
     /// True if records could not be read, or not completely. The notes of the cluster query say

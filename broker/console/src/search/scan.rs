@@ -218,6 +218,7 @@ impl Scan {
             records: self.page.records(),
             remaining: remaining.filter(|range| range.count() > 0).collect(),
             scanned: self.stats.scanned,
+            explanation: self.stats.explanation.clone(),
             is_truncated: (0..self.cursors.len()).any(may_add),
             has_gaps: self.has_gaps,
             lacks_headroom: self.page.lacks_headroom,
@@ -253,13 +254,15 @@ impl Scan {
         } else {
             start..end.min(start.saturating_add(*span))
         };
-        Window::new(
+        let mut window = Window::new(
             Arc::clone(&self.search),
             offsets,
             self.page.remaining_for(index),
             self.page.bytes_max,
             &self.reader.user,
-        )
+        );
+        window.stats.explanation = self.stats.explanation.for_part();
+        window
     }
 
     /// Advances a cursor. Returns the reason why records are missing, if any are.

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::consumer::{Peek, Record};
+use client::filter::Explanation;
 use client::{Cluster, Error};
 use futures::future::{OptionFuture, join};
 use http_server::Allowance;
@@ -103,6 +104,7 @@ pub(crate) struct SearchStats {
     pub(crate) bytes: usize,
     pub(crate) matches: u64,
     pub(crate) histogram: Histogram,
+    pub(crate) explanation: Explanation,
 }
 
 impl Reader {
@@ -321,7 +323,7 @@ impl Window {
     fn compare(&mut self, record: Record, decoded: Option<&Record>) {
         self.stats.scanned += 1;
         let seen = decoded.unwrap_or(&record);
-        if self.search.filter.matches(seen) {
+        if self.stats.explanation.matches(&self.search.filter, seen) {
             self.stats.matches += 1;
             self.stats.histogram.count(record.timestamp, Level::of(seen.value.as_deref()));
             self.lacks_headers |= record.headers.len() == Peek::HEADERS_MAX;
@@ -357,6 +359,7 @@ impl SearchStats {
         self.bytes += other.bytes;
         self.matches += other.matches;
         self.histogram.merge(&other.histogram);
+        self.explanation.merge(&other.explanation);
     }
 }
 

@@ -1,16 +1,21 @@
-//! Human-readable timestamps: `2026-11-21T19:43:33.120Z`.
+//! Human-readable timestamps: `2026-11-21T19:43:33.120+01:00`.
 
+use jiff::tz::TimeZone;
 use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::TimestampMs;
 
-/// Formats a timestamp in UTC. Returns `-` for a missing timestamp, and the number of milliseconds
-/// for one that is out of range.
-pub(super) fn utc(at: TimestampMs) -> String {
+/// Formats a timestamp in the local zone, always with the same width. Returns `-` for a missing
+/// timestamp, and the number of milliseconds for one that is out of range.
+pub(super) fn local(at: TimestampMs) -> String {
+    in_zone(at, cli::local_zone())
+}
+
+fn in_zone(at: TimestampMs, zone: TimeZone) -> String {
     if at == TimestampMs::NONE {
         return "-".into();
     }
     match jiff::Timestamp::from_millisecond(at.get()) {
-        Ok(known) => format!("{known:.3}"),
+        Ok(known) => known.to_zoned(zone).strftime("%FT%T%.3f%:z").to_string(),
         Err(_) => format!("{at} ms"),
     }
 }
@@ -29,10 +34,11 @@ mod tests {
 
     #[test]
     fn leap_days_and_years_before_1970_are_correct() {
-        assert_eq!(utc(TimestampMs(0)), "1970-01-01T00:00:00.000Z");
-        assert_eq!(utc(TimestampMs(951_782_400_123)), "2000-02-29T00:00:00.123Z");
-        assert_eq!(utc(TimestampMs(1_709_251_199_999)), "2024-02-29T23:59:59.999Z");
-        assert_eq!(utc(TimestampMs(-2)), "1969-12-31T23:59:59.998Z");
+        let utc = |at| in_zone(at, TimeZone::UTC);
+        assert_eq!(utc(TimestampMs(0)), "1970-01-01T00:00:00.000+00:00");
+        assert_eq!(utc(TimestampMs(951_782_400_123)), "2000-02-29T00:00:00.123+00:00");
+        assert_eq!(utc(TimestampMs(1_709_251_199_999)), "2024-02-29T23:59:59.999+00:00");
+        assert_eq!(utc(TimestampMs(-2)), "1969-12-31T23:59:59.998+00:00");
         assert_eq!(utc(TimestampMs::NONE), "-");
         assert_eq!(utc(TimestampMs(i64::MAX)), "9223372036854775807 ms");
     }

@@ -65,7 +65,7 @@ impl FromStr for OffsetArg {
             _ => match text.split_at_checked(1) {
                 Some(("-", count)) => Self::BeforeEnd(number(count).ok_or_else(invalid)?),
                 Some(("+", count)) => Self::AfterStart(number(count).ok_or_else(invalid)?),
-                Some(("@", time)) => Self::Time(time.parse()?),
+                Some(("@", time)) => Self::Time(clock::parse(time)?),
                 _ => Self::At(Offset(number(text).ok_or_else(invalid)?)),
             },
         };

@@ -2,10 +2,12 @@
 
 use std::str::FromStr;
 
+use client::filter::TimeRange;
 use client::time_spec::TimeSpec;
 use protocol::ids::Offset;
 
 use super::OffsetArg;
+use crate::clock;
 
 /// A range of the form `BEGIN`, `BEGIN:STOP` or `:STOP`: `5:20`, `start:end`, `@-1h:end`,
 /// `@2026-01-31:2026-02-01`, `:end`. The record at `STOP` is not included.
@@ -28,35 +30,61 @@ pub(crate) enum RangeEnd {
     Time(TimeSpec),
 }
 
+impl OffsetRange {
+    /// Returns the times at which the range begins and ends, as far as it has any.
+    pub(crate) fn times(self) -> TimeRange {
+        let to = match self.stop {
+            Some(RangeEnd::Time(time)) => Some(time.timestamp(clock::now())),
+            _ => None,
+        };
+        TimeRange { from: self.begin.and_then(OffsetArg::timestamp), to }
+    }
+}
+
 impl FromStr for OffsetRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let invalid = match text.parse() {
-            Ok(begin) => return Ok(Self { begin: Some(begin), stop: None }),
-            Err(invalid) => invalid,
-        };
         // Times contain colons too, so try each colon as the separator.
         let mut splits = text.match_indices(':').map(|(at, _)| (&text[..at], &text[at + 1..]));
-        splits.find_map(|(begin, stop)| split(begin, stop)).ok_or(invalid)
+        let split = splits.find(|(begin, stop)| is_begin(begin) && is_stop(begin, stop));
+        let Some((begin, stop)) = split.filter(|_| !is_begin(text)) else {
+            return Ok(Self { begin: Some(text.parse()?), stop: None });
+        };
+        let stop = match (stop, stop_time(begin, stop)) {
+            ("end" | "latest", _) => RangeEnd::End,
+            (_, Some(time)) => RangeEnd::Time(clock::parse(time)?),
+            (offset, None) => RangeEnd::At(Offset(offset.parse().map_err(|_| "invalid offset")?)),
+        };
+        let begin = if begin.is_empty() { None } else { Some(begin.parse()?) };
+        Ok(Self { begin, stop: Some(stop) })
     }
 }
 
-fn split(begin: &str, stop: &str) -> Option<OffsetRange> {
-    let is_time = begin.starts_with('@');
-    let begin = match begin {
-        "" => None,
-        text => Some(text.parse().ok()?),
-    };
-    let stop = match stop {
-        "end" | "latest" => RangeEnd::End,
-        // The @ before the end time is optional, as in rpk.
-        time if is_time || time.starts_with('@') => {
-            RangeEnd::Time(time.strip_prefix('@').unwrap_or(time).parse().ok()?)
-        }
-        offset => RangeEnd::At(Offset(offset.parse().ok().filter(|offset| *offset >= 0)?)),
-    };
-    Some(OffsetRange { begin, stop: Some(stop) })
+/// Checks only the form of a time. One that the local zone skips or repeats must get its own error,
+/// instead of being split at another colon.
+fn is_time(text: &str) -> bool {
+    text.parse::<TimeSpec>().is_ok()
+}
+
+fn is_begin(text: &str) -> bool {
+    match text.strip_prefix('@') {
+        Some(time) => is_time(time),
+        None => text.is_empty() || text.parse::<OffsetArg>().is_ok(),
+    }
+}
+
+fn is_stop(begin: &str, stop: &str) -> bool {
+    match (stop, stop_time(begin, stop)) {
+        ("end" | "latest", _) => true,
+        (_, Some(time)) => is_time(time),
+        (offset, None) => offset.parse::<i64>().is_ok_and(|offset| offset >= 0),
+    }
+}
+
+/// Returns the end without its `@` if it is a time. After a time, the `@` is optional, as in rpk.
+fn stop_time<'a>(begin: &str, stop: &'a str) -> Option<&'a str> {
+    stop.strip_prefix('@').or(begin.starts_with('@').then_some(stop))
 }
 
 #[cfg(test)]
@@ -81,8 +109,8 @@ mod tests {
         let second = 1_704_153_600_000;
         let at = |ms| TimeSpec::At(TimestampMs(ms));
         for text in [
-            "@2024-01-01T00:00:2024-01-02T00:00",
-            "@2024-01-01:@2024-01-02",
+            "@2024-01-01T00:00Z:2024-01-02T00:00Z",
+            "@2024-01-01T01:00+01:00:@2024-01-02T01:00+01:00",
             "@1704067200000:1704153600000",
         ] {
             let range = OffsetRange {
@@ -90,6 +118,14 @@ mod tests {
                 stop: Some(RangeEnd::Time(at(second))),
             };
             assert_eq!(parse(text), Ok(range), "{text}");
+        }
+        for (text, begin, stop) in [
+            ("@2024-01-01T09:00:2024-01-02T10:30", "2024-01-01T09:00", "2024-01-02T10:30"),
+            ("@2024-01-01:@2024-01-02", "2024-01-01", "2024-01-02"),
+        ] {
+            let begin = clock::parse(begin).ok().map(OffsetArg::Time);
+            let stop = clock::parse(stop).ok().map(RangeEnd::Time);
+            assert_eq!(parse(text), range(begin, stop), "{text}");
         }
         for invalid in ["", ":", "5:", "5:-1", "a:b", "@:end"] {
             assert!(parse(invalid).is_err(), "{invalid}");

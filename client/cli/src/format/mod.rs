@@ -9,7 +9,7 @@
 //! | `%k` `%K` | key and its length; −1 if there is none |
 //! | `%t` | topic |
 //! | `%p` `%o` `%e` | partition, offset, leader epoch |
-//! | `%T` `%d` | timestamp in milliseconds, or as given by a following `{utc}` or `{strftime[%F %T]}` |
+//! | `%T` `%d` | time in milliseconds, or as in `{utc}`, `{local}` or `{strftime[%F %T]}` |
 //! | `%h` | headers, as `a=1,b=2` |
 //! | `%h{…}` | each header in the format between the braces, where `%k` and `%v` are its key and value |
 //! | `%H` | number of headers |

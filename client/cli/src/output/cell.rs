@@ -1,13 +1,14 @@
 //! Cells, which hold a raw value for programs and a readable form for users.
 
 use client::untrusted::printable;
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicName,
 };
 use serde_json::Value;
 
 use super::{Tone, size, units};
+use crate::clock;
 
 /// A value for programs, with separate text for users if the plain value is hard to read.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,10 +31,9 @@ impl Cell {
         Self::new(bytes.into(), shown)
     }
 
-    /// Creates a cell for a timestamp: milliseconds since 1970 for programs, a date for users.
+    /// Creates a cell for a timestamp: milliseconds since 1970 for programs, local time for users.
     pub fn time(at: Option<TimestampMs>) -> Self {
-        let known = at.and_then(|at| Timestamp::from_millisecond(at.get()).ok());
-        Self::new(at.map(TimestampMs::get).into(), known.map(|at| format!("{at:.0}")))
+        Self::new(at.map(TimestampMs::get).into(), at.map(clock::shown))
     }
 
     /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for
@@ -170,9 +170,7 @@ mod tests {
         let duration = Cell::duration(Some(3_723_900));
         assert_eq!((duration.text().as_str(), duration.csv().as_str()), ("1h 2m 3s", "3723900"));
         let time = Cell::time(Some(TimestampMs(1_767_225_600_900)));
-        assert_eq!(
-            (time.text().as_str(), time.csv().as_str()),
-            ("2026-01-01T00:00:00Z", "1767225600900")
-        );
+        assert_eq!(time.text().parse::<jiff::Timestamp>().ok(), "2026-01-01T00:00Z".parse().ok());
+        assert_eq!(time.csv(), "1767225600900");
     }
 }

@@ -169,7 +169,7 @@ async fn log_events_get_columns_and_can_be_filtered_and_downloaded() {
         "the text as it is displayed"
     );
     assert_eq!(found("value", "\"Müller 12\""), [12], "the text without its escapes");
-    console_client.sees("/topics/t/records?where=oops", "is not a filter");
+    console_client.sees("/topics/t/records?where=oops%3D", "is not a filter");
 
     let file = console_client.get("/topics/t/download?where=status%3D200").body;
     assert_eq!(file.matches("\"topic\":\"t\"").count(), 4_500);

@@ -70,7 +70,7 @@ async fn a_remote_segment_costs_one_put_and_three_gets_and_an_idle_partition_not
 }
 
 #[tokio::test]
-async fn a_search_of_one_hour_in_the_console_reads_little_of_the_month_after_it() {
+async fn a_search_of_one_hour_reads_little_of_the_month_after_it() {
     const HOUR_MS: i64 = 3_600_000;
     const PER_HOUR: i64 = 30;
     const RECORDS: i64 = 30 * 24 * PER_HOUR;
@@ -100,6 +100,15 @@ async fn a_search_of_one_hour_in_the_console_reads_little_of_the_month_after_it(
     assert!(lines.contains("\"summary\":\"30 matches"), "{lines}");
     let file = console_client.complete(&format!("/topics/logs/download?{range}"));
     assert_eq!(file.lines().count(), 30);
+    // The commands search other days, which the cache does not have.
+    let hour_of = |day: i64| [0, 1].map(|hour| began_ms + (day * 24 + hour) * HOUR_MS);
+    let [from, to] = hour_of(5);
+    assert_eq!(log.run(&format!("topic consume logs --from {from} --to {to}")).lines().count(), 30);
+    let [from, to] = hour_of(8);
+    assert_eq!(log.run(&format!("topic consume logs -o @{from}:{to}")).lines().count(), 30);
+    let [from, to] = hour_of(11);
+    let dump = log.run(&format!("topic dump logs --from {from} --to {to}"));
+    assert_eq!(dump.matches(&"x".repeat(1000)).count(), 30);
     let read = tiered.metric("fetch_bytes_total") - before;
     let stored: u64 = folder.remote_segments().iter().map(|segment| segment.bytes).sum();
     assert!(read < stored / 3, "{read} bytes of {stored}");

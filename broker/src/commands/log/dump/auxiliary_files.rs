@@ -13,7 +13,7 @@ use storage::producer::snapshot::Row;
 use storage::segment::txn_index::TxnIndex;
 
 use super::printer::Printer;
-use crate::commands::log::time::utc;
+use crate::commands::log::time::local;
 
 pub(super) fn snapshot(path: &Path, printer: &mut Printer<'_>) -> io::Result<()> {
     let rows = match Row::read_all(&std::fs::read(path)?) {
@@ -28,7 +28,7 @@ pub(super) fn snapshot(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
                 row.epoch,
                 row.last_sequence,
                 row.last_offset,
-                utc(row.timestamp)
+                local(row.timestamp)
             )
         };
         let fields = || {

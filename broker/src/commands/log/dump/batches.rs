@@ -10,7 +10,7 @@ use storage::segment::ScanItem;
 use super::printer::Printer;
 use crate::commands::log::decode::Decoder;
 use crate::commands::log::files::segment_file;
-use crate::commands::log::time::{timestamp_type, utc};
+use crate::commands::log::time::{local, timestamp_type};
 
 /// The parts of a segment that are printed.
 pub(super) struct Options {
@@ -79,7 +79,7 @@ fn text(position: u64, header: &BatchHeader) -> String {
         header.last_offset(),
         header.record_count,
         header.partition_leader_epoch,
-        utc(header.max_timestamp),
+        local(header.max_timestamp),
         header.size_in_bytes(),
     );
     let compression = header.compression();
@@ -145,7 +145,7 @@ fn record_text(record: &Record, options: &Options, data: Option<&(Value, Value)>
     let mut parts = Vec::new();
     if options.metadata {
         parts.push(format!("  {}", record.offset));
-        parts.push(utc(record.timestamp));
+        parts.push(local(record.timestamp));
     }
     match data {
         Some((key, value)) => parts.push(format!("key {key}  value {value}")),

@@ -11,7 +11,7 @@ use storage::segment::time_index::TimeEntry;
 
 use super::printer::Printer;
 use crate::commands::log::entries::Entries;
-use crate::commands::log::time::utc;
+use crate::commands::log::time::local;
 
 pub(super) fn offsets(path: &Path, base: Offset, printer: &mut Printer<'_>) -> io::Result<()> {
     dump(path, base, printer, |entry: &OffsetEntry| {
@@ -22,7 +22,7 @@ pub(super) fn offsets(path: &Path, base: Offset, printer: &mut Printer<'_>) -> i
 
 pub(super) fn times(path: &Path, base: Offset, printer: &mut Printer<'_>) -> io::Result<()> {
     dump(path, base, printer, |entry: &TimeEntry| {
-        let text = format!("{}  offset {}", utc(entry.timestamp), entry.offset);
+        let text = format!("{}  offset {}", local(entry.timestamp), entry.offset);
         (text, json!({"timestamp": entry.timestamp.get(), "offset": entry.offset.get()}))
     })
 }

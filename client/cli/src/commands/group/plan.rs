@@ -44,7 +44,9 @@ pub(in crate::commands) async fn plan(
     let offset_bounds = admin.offset_bounds(wanted).await?;
     let times = match target {
         Target::To(OffsetArg::Time(time_spec)) => {
-            let at = OffsetAt::Timestamp(time_spec.timestamp(clock::now()));
+            let time = time_spec.timestamp(clock::now());
+            clock::print_understood(time);
+            let at = OffsetAt::Timestamp(time);
             let wanted = wanted.iter().map(|partition| (partition.clone(), at)).collect();
             admin.list_offsets(&wanted, Isolation::ReadUncommitted).await?
         }

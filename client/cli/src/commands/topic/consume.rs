@@ -16,9 +16,10 @@ use protocol::ids::{Offset, TopicPartition};
 
 use super::decoding::Decoding;
 use super::remaining::{Ends, Group, Remaining, ends};
+use super::search::Search;
 use super::selection::chosen;
 use super::stall::Stall;
-use super::{names, require};
+use super::{Selection, require};
 use crate::Signals;
 use crate::args::{OffsetArg, OffsetRange, RangeEnd};
 use crate::brokers::BrokerArgs;
@@ -36,9 +37,8 @@ const POLL: Duration = Duration::from_secs(1);
 /// The arguments of `sapwood topic consume`.
 #[derive(Debug, Args)]
 pub struct Consume {
-    /// Names of the topics
-    #[arg(required = true, value_name = "TOPIC", add = complete::topics())]
-    topics: Vec<String>,
+    #[command(flatten)]
+    topics: Selection,
     /// Where to start reading: start, end, an offset, -10 for the last ten, +10 to skip ten,
     /// @2026-01-31T12:00, @-1h, or a range such as 5:20 or @-1h:end [default: start; in a group,
     /// its committed offset]
@@ -82,10 +82,12 @@ impl Consume {
         let format = Format::parse(&self.format)?;
         self.check_group()?;
         let options = self.options()?;
-        let topics = names(&self.topics)?;
         let admin = self.brokers.admin()?;
+        let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
-        let wanted = BTreeSet::from_iter(chosen(&view, &topics, &self.partitions)?);
+        let partitions = chosen(&view, &topics, &self.partitions)?;
+        let mut search = Search::new(&self.filter, self.offset, admin.cluster(), &partitions)?;
+        let wanted = BTreeSet::from_iter(partitions.iter().cloned());
         let offset_bounds = if self.stop().is_some() || self.is_relative() {
             admin.offset_bounds(&wanted).await?
         } else {
@@ -98,10 +100,13 @@ impl Consume {
                 .filter_map(|(partition, found)| Some((partition, found.ok()?.offset?)))
                 .collect())
         };
-        let ends = match self.stop() {
+        let mut ends = match self.stop() {
             Some(stop) => Some(ends(stop, &offset_bounds, options.isolation, list).await?),
             None => None,
         };
+        if let Some(ends) = &mut ends {
+            search.limit(ends).await;
+        }
         let group = self.group.clone().map(|name| Group::new(admin.clone(), name));
         let remaining =
             Remaining { count: self.num.unwrap_or(u64::MAX), ends, group: group.clone() };
@@ -118,7 +123,8 @@ impl Consume {
         } else {
             Decoding::of(admin.cluster(), &self.filter)
         };
-        let read = self.read(&mut consumer, &mut decoding, &format, remaining, out).await;
+        let read =
+            self.read(&mut consumer, &mut decoding, &mut search, &format, remaining, out).await;
         let closed = consumer.close().await;
         read?;
         closed?;
@@ -129,16 +135,17 @@ impl Consume {
         &self,
         consumer: &mut Consumer,
         decoding: &mut Decoding,
+        search: &mut Search<'_>,
         format: &Format,
         mut remaining: Remaining,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let matches = self.filter.matcher();
         let mut signals = Signals::new();
         let mut pipe_closed = pin!(closed_pipe::wait());
         let mut stall = Stall::after(self.brokers.timeout());
         let mut has_warned = false;
         while remaining.count > 0 && !remaining.is_at_end(consumer).await? {
+            remaining.pause_finished(consumer);
             let records = tokio::select! {
                 records = consumer.poll(POLL) => records?,
                 // After a signal, leave the group properly and commit what was printed.
@@ -153,13 +160,17 @@ impl Consume {
                     return Ok(());
                 }
             }
-            match self.print_all(&records, decoding, &matches, format, &mut remaining, out) {
+            match self.print_all(&records, decoding, search, format, &mut remaining, out) {
                 Ok(skipped) => seek_back(consumer, skipped),
                 Err(error) => {
                     // There is no way to know how much of the output was written.
                     seek_back(consumer, &records);
                     return Err(error.into());
                 }
+            }
+            if remaining.ends.is_none() && search.is_unexplained() && has_caught_up(consumer) {
+                search.explain().await;
+                print_note("waiting for new records; -e stops at the end");
             }
             let stalled = stall.check(consumer, remaining.ends.as_ref());
             if remaining.count == 0 {
@@ -173,7 +184,11 @@ impl Consume {
                 print_note(format!("warning: still waiting, because {reason}"));
             }
         }
-        remaining.check_complete(consumer)
+        remaining.check_complete(consumer)?;
+        if remaining.count > 0 {
+            search.explain().await;
+        }
+        Ok(())
     }
 
     /// Prints the records of a poll. Returns those beyond the record limit or the end of the range.
@@ -181,7 +196,7 @@ impl Consume {
         &self,
         records: &'a [Record],
         decoding: &mut Decoding,
-        matches: impl Fn(&Record) -> bool,
+        search: &mut Search<'_>,
         format: &Format,
         remaining: &mut Remaining,
         out: &mut (dyn Write + Send),
@@ -193,7 +208,7 @@ impl Consume {
                 continue;
             }
             let decoded = decoding.decode(record);
-            if matches(decoded.as_ref().unwrap_or(record)) {
+            if search.matches(decoded.as_ref().unwrap_or(record)) {
                 let printed = self.num.unwrap_or(u64::MAX) - remaining.count;
                 self.print(record, decoded.as_ref(), printed, format, out)?;
                 remaining.count -= 1;
@@ -324,4 +339,12 @@ impl Consume {
             }
         }
     }
+}
+
+/// Returns whether the consumer has read all records that existed at its last fetches.
+fn has_caught_up(consumer: &Consumer) -> bool {
+    consumer.assignment().iter().all(|partition| {
+        let offsets = consumer.position(partition).zip(consumer.end(partition));
+        offsets.is_some_and(|(position, end)| position >= end)
+    })
 }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use clap::Args;
 use client::admin::{Admin, ConfigEntry};
 use client::cluster::Topic;
-use jiff::Timestamp;
 use protocol::ErrorCode;
-use protocol::ids::{TopicId, TopicName};
+use protocol::ids::{TimestampMs, TopicId, TopicName};
 use tokio::sync::OnceCell;
 
 use super::{Selection, all_names, facts, require};
 use crate::brokers::BrokerArgs;
+use crate::clock;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, size};
@@ -112,11 +112,11 @@ async fn explain_trash(
     let mut kept = admin.deleted_topics_on_one_broker().await.unwrap_or_default();
     kept.retain(|topic| deleted.contains(&TopicId(topic.id)));
     let Some(until) = kept.iter().map(|topic| topic.purged_at).max() else { return Ok(()) };
-    let until = Timestamp::from_millisecond(until).unwrap_or(Timestamp::MAX);
+    let until = clock::shown(TimestampMs(until));
     let name = if let [topic] = &kept[..] { topic.name.as_str() } else { "TOPIC" };
     Ok(writeln!(
         out,
-        "the records stay in the trash until {until:.0}, unless live topics need the space: `sapwood topic undelete {name}` brings them back, and `sapwood topic purge {name}` erases them now"
+        "the records stay in the trash until {until}, unless live topics need the space: `sapwood topic undelete {name}` brings them back, and `sapwood topic purge {name}` erases them now"
     )?)
 }
 

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::decoding::Decoding;
 use super::remaining::{Ends, Remaining};
+use super::search::Search;
 use super::selection::chosen;
 use super::stall::Stall;
 use super::{name, require};
@@ -109,8 +110,8 @@ impl Dump {
         decoding: &mut Decoding,
         out: &mut (dyn Write + Send),
     ) -> Result<usize, Failure> {
-        let (starts, ends) = self.range(admin, partitions).await?;
-        let matches = self.filter.matcher();
+        let mut search = Search::new(&self.filter, self.offset, admin.cluster(), partitions)?;
+        let (starts, ends) = self.range(admin, partitions, &search).await?;
         let mut options = ConsumerOptions {
             fetch_bytes_max: 8 << 20,
             poll_records_max: 10_000,
@@ -142,12 +143,13 @@ impl Dump {
         let mut status = Status::default();
         let mut stall = Stall::after(self.brokers.timeout());
         while left(&consumer) > 0 {
+            remaining.pause_finished(&mut consumer);
             let mut records = consumer.poll(POLL).await?;
             records.retain(|record| !remaining.is_beyond_end(record));
             decoding.prepare(&records).await;
             records.retain(|record| {
                 let decoded = decoding.decode(record);
-                let is_match = matches(decoded.as_ref().unwrap_or(record));
+                let is_match = search.matches(decoded.as_ref().unwrap_or(record));
                 if !is_match {
                     decoding.record_mismatch(record, decoded.as_ref());
                 }
@@ -164,6 +166,9 @@ impl Dump {
             }
         }
         let count = writer.finish().map_err(|error| self.write_failure(&error))?;
+        // The progress must leave the line before a note is printed.
+        drop(status);
+        search.explain().await;
         Ok(usize::try_from(count).unwrap_or(usize::MAX))
     }
 
@@ -173,6 +178,7 @@ impl Dump {
         &self,
         admin: &Admin,
         partitions: &[TopicPartition],
+        search: &Search<'_>,
     ) -> Result<(Ends, Ends), Failure> {
         let mut starts =
             offsets(admin, partitions, OffsetAt::Start, Isolation::ReadCommitted).await?;
@@ -202,6 +208,7 @@ impl Dump {
                 ends = first_from(admin, stop.timestamp(clock::now()), &ends).await?;
             }
         }
+        search.limit(&mut ends).await;
         let reached = stable.iter().filter(|(partition, end)| ends[*partition] == **end);
         let waiting: i64 = reached
             .map(|(partition, end)| (high_watermarks[partition].get() - end.get()).max(0))

@@ -24,6 +24,7 @@ mod produce;
 mod remaining;
 pub(super) mod replicas;
 pub(super) mod retention;
+mod search;
 mod selection;
 mod stall;
 mod trim;

@@ -52,7 +52,7 @@ impl std::str::FromStr for When {
             "earliest" | "start" | "-2" => Ok(Self::Earliest),
             "latest" | "end" | "-1" => Ok(Self::Latest),
             "max-timestamp" | "-3" => Ok(Self::MaxTimestamp),
-            time => time.strip_prefix('@').unwrap_or(time).parse().map(Self::At),
+            time => clock::parse(time.strip_prefix('@').unwrap_or(time)).map(Self::At),
         }
     }
 }

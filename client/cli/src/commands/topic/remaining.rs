@@ -43,6 +43,15 @@ impl Remaining {
         }
     }
 
+    /// Stops fetching the partitions that have been read to their ends, while others have not.
+    pub(super) fn pause_finished(&self, consumer: &mut Consumer) {
+        for (partition, end) in self.ends.iter().flatten() {
+            if consumer.position(partition).is_some_and(|position| position >= *end) {
+                consumer.pause(partition);
+            }
+        }
+    }
+
     /// Fails if records are still wanted, and a partition was left out because its end is unknown.
     pub(super) fn check_complete(&self, consumer: &Consumer) -> Result<(), Failure> {
         let Some(ends) = &self.ends else { return Ok(()) };

@@ -15,6 +15,7 @@ use super::trim_estimate::TrimEstimate;
 use super::{Selection, facts, require};
 use crate::args::OffsetArg;
 use crate::brokers::BrokerArgs;
+use crate::clock;
 use crate::confirm::ConfirmArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{counted, shortened, size};
@@ -122,6 +123,7 @@ impl Trim {
         let offset_bounds = admin.offset_bounds(wanted).await?;
         let times = match self.offset.timestamp() {
             Some(time) => {
+                clock::print_understood(time);
                 let at = wanted
                     .iter()
                     .map(|partition| (partition.clone(), OffsetAt::Timestamp(time)))
