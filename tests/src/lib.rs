@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod authority;
+pub mod bulk_sink;
 pub mod chaos_test;
 pub mod examples;
 pub mod fixtures;

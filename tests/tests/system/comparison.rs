@@ -39,6 +39,7 @@ suites!(
     groups,
     growth,
     hostile,
+    indexer,
     pipelines,
     queues,
     schemas,

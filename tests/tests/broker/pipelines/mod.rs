@@ -3,6 +3,7 @@
 mod clients;
 mod compression;
 mod health_report;
+mod indexer;
 mod lag;
 mod limits;
 mod prices;

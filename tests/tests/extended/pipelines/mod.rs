@@ -1,6 +1,7 @@
 //! The longer tasks of a log pipeline's operator.
 
 mod erasure;
+mod indexer;
 mod limits;
 mod top;
 mod undelete;
