@@ -83,12 +83,41 @@ pub(super) fn a_line_that_the_pipeline_cannot_parse_is_a_dead_letter(case: &Case
     case.put("/_ingest/pipeline/{}", &grok("^%{WORD} %{INT:n:int}$"));
     case.replay(&pipeline);
     assert_eq!(case.numbers(), [0, 1, 2]);
+}
 
-    // A pipeline parses the document before the mapping does, and has another name for the error.
-    case.write([r#"{"message":"line 3","message":"line 3"}"#]);
-    case.run_to_end(&(case.arguments() + &pipeline));
-    case.assert_result("400 parse_exception");
-    assert_eq!(case.dead_letter_offsets(), [1, 3]);
+/// Each processor has its own errors. If one of them meant waiting, a single record would stop its
+/// partition for ever.
+pub(super) fn each_failure_of_a_processor_is_a_dead_letter(case: &Case) {
+    let processors = json!([
+        {"grok": {"field": "grok", "patterns": ["%{INT:int:int}"], "ignore_missing": true}},
+        {"dissect": {"field": "dissect", "pattern": "%{a} %{b}", "ignore_missing": true}},
+        {"join": {"field": "join", "separator": "-", "if": "ctx.join != null"}},
+        {"sort": {"field": "sort", "if": "ctx.sort != null"}},
+        {"script": {"source": "ctx.script.field = 1", "if": "ctx.script != null"}},
+        {"fail": {"message": "on purpose", "if": "ctx.fail != null"}},
+        {"drop": {"if": "ctx.drop != null"}},
+    ]);
+    case.put("/_ingest/pipeline/{}", &json!({"processors": processors}));
+    let failures = [
+        (r#"{"twice":1,"twice":2}"#, "400 parse_exception"),
+        (r#"{"grok":"99999999999"}"#, "400 number_format_exception"),
+        (r#"{"dissect":"one"}"#, "500 find_match"),
+        (r#"{"join":[null]}"#, "500 null_pointer_exception"),
+        (r#"{"sort":[1,"a"]}"#, "500 class_cast_exception"),
+        (r#"{"script":1}"#, "400 script_exception"),
+        (r#"{"fail":1}"#, "500 fail_processor_exception"),
+        // This one looks like a duplicate, but nothing is stored.
+        (r#"{"_if_seq_no":1,"_if_primary_term":1}"#, "409 version_conflict_engine_exception"),
+    ];
+    case.write(failures.map(|(value, _)| value));
+    // A pipeline may drop a record on purpose. No record can choose its index.
+    case.write([r#"{"n":0,"drop":1}"#, r#"{"n":1,"_index":"elsewhere"}"#]);
+    case.run_to_end(&format!("{} --pipeline {}", case.arguments(), case.name));
+    for (_, result) in failures {
+        case.assert_result(result);
+    }
+    assert_eq!(case.dead_letter_offsets(), Vec::from_iter(0..failures.len()));
+    assert_eq!(case.numbers(), [1]);
 }
 
 /// This case bypasses the proxy, because OpenSearch may close the connection in mid-request.

@@ -19,9 +19,13 @@ const DOCUMENT_ERRORS: &[&str] = &[
     "illegal_argument_exception",
     // The rest come from ingest pipelines.
     "parse_exception",
+    "number_format_exception",
     "class_cast_exception",
+    "null_pointer_exception",
     "script_exception",
     "fail_processor_exception",
+    // A value does not match the pattern of `dissect`.
+    "find_match",
 ];
 
 /// The beginnings of the reasons with which those errors mean that the engine lacks something.
@@ -103,10 +107,14 @@ impl ItemStatus {
             None => return ItemResult::Retry(format!("status {status}")),
             Some(error) => error,
         };
+        let reason = error.reason.as_deref().unwrap_or_default();
         if status == 409 && error.kind == "version_conflict_engine_exception" {
+            // A pipeline takes a document's field `_if_seq_no` for a condition, which then fails.
+            if reason.contains("no document was found") {
+                return ItemResult::Rejected(error.describe());
+            }
             return ItemResult::Stored;
         }
-        let reason = error.reason.as_deref().unwrap_or_default();
         let is_about_document = matches!(status, 400 | 500)
             && DOCUMENT_ERRORS.contains(&error.kind.as_str())
             && !SETUP_REASONS.iter().any(|beginning| reason.starts_with(beginning));
@@ -141,6 +149,7 @@ mod tests {
         let argument = "illegal_argument_exception";
         for (status, kind, reason, expected) in [
             (409, "version_conflict_engine_exception", "document already exists", "Stored"),
+            (409, "version_conflict_engine_exception", "but no document was found", "Rejected"),
             (409, "status_exception", "", "Retry"),
             (400, "mapper_parsing_exception", "failed to parse", "Rejected"),
             (400, "document_parsing_exception", "[1:9] failed to parse", "Rejected"),
