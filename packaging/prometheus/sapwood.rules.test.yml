@@ -382,127 +382,6 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodFetchErrors"}', value: 1}]}
 
-  - name: a shipper has an old password
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login"}', values: 0x19 stale}
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login", subject="logstash"}', values: _x20 1x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodClientRefused", kind="refused_login", subject="logstash"}', value: 1}]}
-
-  - name: a topic goes silent
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic"}', values: 0x19 stale}
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic", subject="t"}', values: _x20 1x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodWritesStopped", kind="silent_topic", subject="t"}', value: 1}]}
-
-  - name: an indexer hangs before its first commit
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed"}', values: 0x19 stale}
-      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed", subject="g"}', values: _x20 1x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupNeverCommitted", kind="never_committed", subject="g"}', value: 1}]}
-
-  - name: a group is stuck in a partition that is not on its coordinator
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_partition_high_watermark{job="sapwood", instance="b", topic="t", partition="0"}', values: 0+100x59}
-      - {series: 'sapwood_group_committed_offset{job="sapwood", instance="a", group="g", topic="t", partition="0"}', values: 0+100x19 1900x39}
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupLagging", group="g"}', value: 1}]}
-
-  - name: a group reads too slowly
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_partition_high_watermark{job="sapwood", instance="b", topic="t", partition="0"}', values: 0+100x59}
-      - {series: 'sapwood_group_committed_offset{job="sapwood", instance="a", group="g", topic="t", partition="0"}', values: 0+100x19 1900+20x39}
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupLagging", group="g"}', value: 1}]}
-
-  - name: a group has no members
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_partition_high_watermark{job="sapwood", instance="b", topic="t", partition="0"}', values: 0+100x59}
-      - {series: 'sapwood_group_committed_offset{job="sapwood", instance="a", group="g", topic="t", partition="0"}', values: 0x59}
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 0x59}
-    promql_expr_test:
-      - {expr: *fired, eval_time: 56m, exp_samples: []}
-
-  - name: the last consumer of a group crashes
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x19 0x39}
-      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupStopped", group="g"}', value: 1}]}
-
-  - name: a stuck group nears the end of an hour of retention
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x59}
-      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_unread_expires_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 3600x19 3600-60x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsExpire", group="g", topic="t"}', value: 1}]}
-
-  - name: a group loses unread records
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 0x59}
-      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_deleted_unread_records_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 100x9}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsDeleted", group="g", topic="t"}', value: 1}]}
-
-  - name: a dead letter topic is offline
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_share_dead_letter_failures_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 2+2x9}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDeadLettersFail", group="g", topic="t"}', value: 1}]}
-
-  - name: records of a share group reach the delivery limit, while others expire all the time
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_share_abandoned_records_total{job="sapwood", instance="a", group="g", topic="t", reason="expired"}', values: 0+5x59}
-      - {series: 'sapwood_share_abandoned_records_total{job="sapwood", instance="a", group="g", topic="t", reason="delivery_limit"}', values: 0x49 1x9}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRecordsAbandoned", group="g", topic="t"}', value: 1}]}
-
-  - name: a group was abandoned long ago
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 0x59}
-      - {series: 'sapwood_group_idle_seconds{job="sapwood", instance="a", group="g"}', values: 200000+60x59}
-      - {series: 'sapwood_group_stalled_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_lag_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 0x19 0+60x39}
-      - {series: 'sapwood_group_unread_expires_seconds{job="sapwood", instance="a", group="g", topic="t"}', values: 3600x19 3600-60x39}
-      - {series: 'sapwood_group_deleted_unread_records_total{job="sapwood", instance="a", group="g", topic="t"}', values: 0x49 100x9}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: []}
-
   - name: a tenant nears its storage quota
     interval: 1m
     input_series:
@@ -511,33 +390,6 @@ tests:
     promql_expr_test:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodStorageQuotaReached", topic="a.*"}', value: 1}]}
-
-  - name: a group is far behind, but catches up
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_partition_high_watermark{job="sapwood", instance="b", topic="t", partition="0"}', values: 900000+100x59}
-      - {series: 'sapwood_group_committed_offset{job="sapwood", instance="a", group="g", topic="t", partition="0"}', values: 0+500x59}
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-    promql_expr_test:
-      - {expr: *fired, eval_time: 56m, exp_samples: []}
-
-  - name: a group has read everything but a transaction marker
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_partition_high_watermark{job="sapwood", instance="b", topic="t", partition="0"}', values: 101x59}
-      - {series: 'sapwood_group_committed_offset{job="sapwood", instance="a", group="g", topic="t", partition="0"}', values: 100x59}
-      - {series: 'sapwood_group_members{job="sapwood", instance="a", group="g"}', values: 1x59}
-    promql_expr_test:
-      - {expr: *fired, eval_time: 56m, exp_samples: []}
-
-  - name: connections are refused, at first only once
-    interval: 1m
-    input_series:
-      - {series: 'sapwood_connections_refused_total{job="sapwood", instance="a", listener="L", reason="address"}', values: 0x3 1x15 1+5x39}
-      - {series: 'sapwood_connections_refused_total{job="sapwood", instance="b", listener="L", reason="address"}', values: 0x3 1x15 1+5x39}
-    promql_expr_test:
-      - *silent_at_first
-      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodConnectionsRefused", reason="address"}', value: 1}]}
 
   - name: requests take up their memory
     interval: 1m
@@ -564,6 +416,132 @@ tests:
     promql_expr_test:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSeriesDropped"}', value: 1}]}
+
+  - name: a shipper has an old password
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="refused_login", severity="error", subject="logstash"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodClientRefused", kind="refused_login", subject="logstash"}', value: 1}]}
+
+  - name: connections are refused, at first only briefly
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="limit_reached", severity="error", subject="connections"}', values: _x3 1x3 stale _x12 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLimitReached", kind="limit_reached", subject="connections"}', value: 1}]}
+
+  - name: connections near their limit
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="limit_near"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="limit_near", severity="warning", subject="connections"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLimitNear", kind="limit_near", subject="connections"}', value: 1}]}
+
+  - name: a topic goes silent
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="silent_topic", severity="warning", subject="t"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodWritesStopped", kind="silent_topic", subject="t"}', value: 1}]}
+
+  - name: an indexer hangs before its first commit
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="never_committed", severity="warning", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupNeverCommitted", kind="never_committed", subject="g"}', value: 1}]}
+
+  - name: a group is stuck, at first only briefly
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="stuck_group", severity="warning", subject="g"}', values: _x3 1x3 stale _x12 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupStuck", kind="stuck_group", subject="g"}', value: 1}]}
+
+  - name: the consumers of a group restart slowly, and later crash
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="stopped_group", severity="warning", subject="g"}', values: _x3 1x3 stale _x12 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupStopped", kind="stopped_group", subject="g"}', value: 1}]}
+
+  - name: a group reads too slowly
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="falling_behind"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="falling_behind", severity="warning", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodGroupLagging", kind="falling_behind", subject="g"}', value: 1}]}
+
+  - name: a consumer keeps exceeding max.poll.interval.ms
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="rebalance_loop"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="rebalance_loop", severity="warning", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodRebalanceLoop", kind="rebalance_loop", subject="g"}', value: 1}]}
+
+  - name: a consumer commits each record
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="slow_commits"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="slow_commits", severity="warning", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodSlowCommits", kind="slow_commits", subject="g"}', value: 1}]}
+
+  - name: a stuck group nears the end of its retention
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="stuck_group", severity="warning", subject="g"}', values: _x20 1x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="stuck_group", severity="error", subject="g"}', values: _x40 1x19}
+    promql_expr_test:
+      - *silent_at_first
+      - expr: *fired
+        eval_time: 56m
+        exp_samples:
+          - {labels: '{alertname="SapwoodGroupStuck", kind="stuck_group", subject="g"}', value: 1}
+          - {labels: '{alertname="SapwoodUnreadRecordsExpire", kind="stuck_group", subject="g"}', value: 1}
+
+  - name: a group loses unread records once
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="deleted_unread", severity="error", subject="g"}', values: _x49 1 stale}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodUnreadRecordsDeleted", kind="deleted_unread", subject="g"}', value: 1}]}
+
+  - name: a worker rejects every job
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="failing_jobs"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="failing_jobs", severity="warning", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodJobsFail", kind="failing_jobs", subject="g"}', value: 1}]}
+
+  - name: a dead letter topic is offline
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="failing_dead_letters"}', values: 0x19 stale}
+      - {series: 'sapwood_pipeline_problems{job="sapwood", instance="a", kind="failing_dead_letters", severity="error", subject="g"}', values: _x20 1x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodDeadLettersFail", kind="failing_dead_letters", subject="g"}', value: 1}]}
 
   - name: the source of a link is unreachable, at first only briefly
     interval: 1m

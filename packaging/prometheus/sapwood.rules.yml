@@ -286,37 +286,6 @@ groups:
           description: sapwood_response_errors_total shows the errors.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceerrors{{ end }}'
 
-      # The next three alerts are findings of the health report, which `sapwood doctor` explains.
-      - alert: SapwoodClientRefused
-        expr: |
-          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"refused_.*"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: Client {{ $labels.subject }} is refused
-          description: It may be dropping its records. `sapwood doctor` names the reason and the remedy.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodclientrefused{{ end }}'
-
-      - alert: SapwoodWritesStopped
-        expr: |
-          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"silent_.*"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.subject }} has gone silent"
-          description: Its writes were steady, and have stopped. `sapwood doctor` names the last writer.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodwritesstopped{{ end }}'
-
-      - alert: SapwoodGroupNeverCommitted
-        expr: |
-          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="never_committed"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: Consumer group {{ $labels.subject }} has never committed
-          description: It has members, and records are waiting. `sapwood group describe` shows the members.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupnevercommitted{{ end }}'
-
       - alert: SapwoodFetchErrors
         expr: |
           sum by (job, namespace, cluster) (rate(sapwood_topic_failed_fetch_requests_total[2m]))
@@ -340,87 +309,6 @@ groups:
           description: The disks are not the cause. Check the followers, the network threads and the quotas.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceslow{{ end }}'
 
-      # Counts the partitions in which the group has not reached the high watermark of ten minutes ago, unless it reads 10% faster
-      # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. A threshold
-      # for sapwood_group_lag would suit only one rate of traffic. If no broker lists a partition (metrics.partitions.max), its high
-      # watermark is a group's offset plus its lag.
-      - alert: SapwoodGroupLagging
-        expr: |
-          count by (job, namespace, cluster, group) (
-            (max by (job, namespace, cluster, topic, partition) (sapwood_partition_high_watermark offset 10m)
-              or max by (job, namespace, cluster, topic, partition) (sapwood_group_committed_offset offset 10m + sapwood_group_lag offset 10m))
-              - on (job, namespace, cluster, topic, partition) group_right ()
-            max by (job, namespace, cluster, group, topic, partition) (sapwood_group_committed_offset) > 10
-            unless
-            max by (job, namespace, cluster, group, topic, partition) (delta(sapwood_group_committed_offset[10m]))
-              > on (job, namespace, cluster, topic, partition) group_left ()
-            1.1 * (max by (job, namespace, cluster, topic, partition) (delta(sapwood_partition_high_watermark[10m]))
-              or max by (job, namespace, cluster, topic, partition) (delta(sapwood_group_committed_offset[10m]) + delta(sapwood_group_lag[10m])))
-          )
-          and on (job, namespace, cluster, group) sapwood_group_members > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: Consumer group {{ $labels.group }} is stuck or falling behind
-          description: "Partitions in which it is more than ten minutes behind and not catching up: {{ $value }}."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgrouplagging{{ end }}'
-
-      # A group that has had no member and no commit for a day counts as abandoned, here and in the next two alerts.
-      - alert: SapwoodGroupStopped
-        expr: |
-          max by (job, namespace, cluster, group) (sapwood_group_stalled_seconds) > 600
-          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
-          and on (job, namespace, cluster, group) sapwood_group_members == 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: Consumer group {{ $labels.group }} has no members, and records are waiting
-          description: "It has made no progress for {{ $value | humanizeDuration }}."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupstopped{{ end }}'
-
-      # Fires once the oldest unread record has used up half of its life, and has less than six hours left.
-      - alert: SapwoodUnreadRecordsExpire
-        expr: |
-          max by (job, namespace, cluster, group, topic) (sapwood_group_unread_expires_seconds) < 21600
-          < max by (job, namespace, cluster, group, topic) (sapwood_group_lag_seconds > 60)
-          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: Consumer group {{ $labels.group }} is about to lose records of {{ $labels.topic }}
-          description: "Retention deletes an unread record in about {{ $value | humanizeDuration }}."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsexpire{{ end }}'
-
-      - alert: SapwoodUnreadRecordsDeleted
-        expr: |
-          max by (job, namespace, cluster, group, topic) (increase(sapwood_group_deleted_unread_records_total[15m])) > 0
-          and on (job, namespace, cluster, group) sapwood_group_idle_seconds < 86400
-        labels: {severity: critical}
-        annotations:
-          summary: Consumer group {{ $labels.group }} has lost records of {{ $labels.topic }}
-          description: "About {{ $value | humanize }} records were deleted before the group had committed them."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsdeleted{{ end }}'
-
-      - alert: SapwoodDeadLettersFail
-        expr: |
-          sum by (job, namespace, cluster, group, topic) (increase(sapwood_share_dead_letter_failures_total[5m])) > 2
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: Share group {{ $labels.group }} cannot write the dead-letter records of {{ $labels.topic }}
-          description: "About {{ $value | humanize }} attempts have failed in five minutes."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddeadlettersfail{{ end }}'
-
-      # Records that expire by share.record.ttl.ms are meant to be skipped.
-      - alert: SapwoodRecordsAbandoned
-        expr: |
-          sum by (job, namespace, cluster, group, topic) (increase(sapwood_share_abandoned_records_total{reason!="expired"}[15m])) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: Share group {{ $labels.group }} has abandoned records of {{ $labels.topic }}
-          description: "About {{ $value | humanize }} records will not be delivered again, although no member has accepted or rejected them."
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrecordsabandoned{{ end }}'
-
       - alert: SapwoodStorageQuotaReached
         expr: |
           max by (job, namespace, cluster, topic) (sapwood_quota_used{quota="storage_bytes"} / sapwood_quota_limit) > 0.9
@@ -430,15 +318,6 @@ groups:
           summary: The storage quota of {{ $labels.topic }} is nearly used up
           description: "One broker stores {{ $value | humanizePercentage }} of it. At 100%, writes are refused."
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodstoragequotareached{{ end }}'
-
-      - alert: SapwoodConnectionsRefused
-        expr: sum by (job, namespace, cluster, reason) (increase(sapwood_connections_refused_total[5m])) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Brokers refuse connections (limit: {{ $labels.reason }})"
-          description: Clients have kept reaching this limit for ten minutes.
-          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodconnectionsrefused{{ end }}'
 
       - alert: SapwoodRequestMemoryExhausted
         expr: rate(sapwood_network_reads_paused_total[5m]) > 1
@@ -466,6 +345,149 @@ groups:
           summary: A metrics page omits {{ $value }} series
           description: A metric has too many series. Dashboards and alerts do not see the omitted ones.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodseriesdropped{{ end }}'
+
+  # Each alert about a pipeline selects findings of the health report, whose rules are in the broker. So it agrees with
+  # `sapwood doctor` and the console, and ends when an operator dismisses the finding.
+  - name: sapwood-pipelines
+    rules:
+      - alert: SapwoodClientRefused
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"refused_login|refused_access|refused_topic|refused_records|refused_join"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Client {{ $labels.subject }} is refused
+          description: It may be dropping its records. `sapwood doctor` names the reason and the remedy.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodclientrefused{{ end }}'
+
+      - alert: SapwoodLimitReached
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="limit_reached"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients reach a limit: {{ $labels.subject }}"
+          description: The broker has kept refusing them for ten minutes. `sapwood doctor` shows the command that raises the limit.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlimitreached{{ end }}'
+
+      - alert: SapwoodLimitNear
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="limit_near"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A limit is nearly reached: {{ $labels.subject }}"
+          description: The broker will soon refuse clients. `sapwood doctor` shows the command that raises the limit.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlimitnear{{ end }}'
+
+      - alert: SapwoodWritesStopped
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"silent_topic|silent_client"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} has gone silent"
+          description: Its writes were steady, and have stopped. `sapwood doctor` names the last writer, and can dismiss the warning.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodwritesstopped{{ end }}'
+
+      - alert: SapwoodGroupNeverCommitted
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="never_committed"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.subject }} has never committed
+          description: It has members, and records are waiting. `sapwood group describe` shows the members.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupnevercommitted{{ end }}'
+
+      - alert: SapwoodGroupStuck
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"stuck_group|unread_topic"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.subject }} is stuck
+          description: It has members, but has made no progress in a partition for ten minutes. `sapwood doctor` names the topic and the cause.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupstuck{{ end }}'
+
+      - alert: SapwoodGroupStopped
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="stopped_group"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.subject }} has no members, and records are waiting
+          description: It has made no progress for ten minutes. `sapwood doctor` shows its lag, and can dismiss the warning.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgroupstopped{{ end }}'
+
+      - alert: SapwoodGroupLagging
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="falling_behind"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.subject }} is falling behind
+          description: It reads more slowly than producers write. `sapwood doctor` shows both rates, and the time that is left.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgrouplagging{{ end }}'
+
+      - alert: SapwoodRebalanceLoop
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="rebalance_loop"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.subject }} keeps rebalancing
+          description: Its members keep leaving, and joining again. `sapwood doctor` names the reason.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrebalanceloop{{ end }}'
+
+      - alert: SapwoodSlowCommits
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="slow_commits"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.subject }} is limited by its commits
+          description: A consumer spends most of its time waiting for them. `sapwood doctor` shows their rate.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodslowcommits{{ end }}'
+
+      - alert: SapwoodUnreadRecordsExpire
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"stuck_group|stopped_group|unread_topic|falling_behind", severity="error"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Group {{ $labels.subject }} is about to lose records
+          description: Retention will soon delete records that it has not read. `sapwood doctor` shows the topic, and the time that is left.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsexpire{{ end }}'
+
+      # The finding ends a minute after the loss, which is too soon for a person to see the alert.
+      - alert: SapwoodUnreadRecordsDeleted
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (max_over_time(sapwood_pipeline_problems{kind="deleted_unread"}[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Group {{ $labels.subject }} has lost records
+          description: They were deleted before it had committed them. `sapwood doctor` counts them.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunreadrecordsdeleted{{ end }}'
+
+      - alert: SapwoodJobsFail
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="failing_jobs"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Share group {{ $labels.subject }} keeps failing its jobs
+          description: Most of them are rejected, or reach the delivery limit. `sapwood doctor` shows how they fail.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodjobsfail{{ end }}'
+
+      - alert: SapwoodDeadLettersFail
+        expr: |
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind="failing_dead_letters"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Share group {{ $labels.subject }} cannot write its dead letters
+          description: They hold up their partition, or are lost. `sapwood doctor` names the reason.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddeadlettersfail{{ end }}'
 
   - name: sapwood-links
     rules:

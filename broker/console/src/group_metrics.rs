@@ -58,9 +58,9 @@ pub(crate) fn write(groups: &[Group], listed_max: usize, page: &mut Page) {
     }
 }
 
-/// Returns the reasons to list a group, the strongest first. The alerts about a stopped group need
-/// its series, although it has no members. There may be many short-lived groups with a problem, so
-/// they come after the active groups.
+/// Returns the reasons to list a group, the strongest first. An operator needs the series of a
+/// stopped group, although it has no members. There may be many short-lived groups with a problem,
+/// so they come after the active groups.
 fn priority(members: usize, backlogs: &[Backlog]) -> [bool; 3] {
     [
         backlogs

@@ -90,7 +90,8 @@ impl<'a> Dismissals<'a> {
                 `sapwood cluster config unset {DISMISSALS_KEY}` restores all dismissed findings."
             );
         } else if matches!(kind, K::SilentTopic | K::SilentClient | K::StoppedGroup) {
-            let id = display::argument(&id, kind.name());
+            let placeholder = format!("{}:NAME", kind.name());
+            let id = display::argument(&id, &placeholder);
             finding.advice +=
                 &format!(" If this is intended, run `sapwood doctor --dismiss {id}`.");
         }

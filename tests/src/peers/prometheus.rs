@@ -15,11 +15,6 @@ use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Replacements that shorten the periods after which the rules notice a lagging group, and forget
-/// failed requests.
-const SHORTER_PERIODS: [(&str, &str); 3] =
-    [("offset 10m", "offset 5s"), ("[10m]", "[5s]"), ("[2m]", "[5s]")];
-
 /// Alerts that depend on the machine that runs the tests: on its free space and its speed.
 const MACHINE_DEPENDENT_ALERTS: [&str; 4] =
     ["SapwoodDiskNearlyFull", "SapwoodDiskFullSoon", "SapwoodFlushSlow", "SapwoodProduceSlow"];
@@ -83,8 +78,8 @@ impl Prometheus {
         ensure!(config.code == Some(0), "{config:?}");
         fs::write(dir.path().join("prometheus.yml"), config.out.replace(": 15s", ": 1s"))?;
         let rules = fs::read_to_string(rules_dir().join("sapwood.rules.yml"))?;
-        let rules =
-            SHORTER_PERIODS.iter().fold(rules, |rules, (long, short)| rules.replace(long, short));
+        // The rules then forget failed requests sooner.
+        let rules = rules.replace("[2m]", "[5s]");
         fs::write(dir.path().join("sapwood.rules.yml"), rules)?;
         let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
         let mut command: Command = root()?.command("usr/bin/prometheus");

@@ -1,5 +1,6 @@
 //! The tasks of a log pipeline's operator, done through the command line.
 
+mod alerts;
 mod clients;
 mod compression;
 mod health_report;

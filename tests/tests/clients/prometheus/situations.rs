@@ -206,10 +206,10 @@ fn a_stuck_group_raises_one_alert_even_if_its_partitions_are_on_other_brokers() 
     prometheus.assert_alerts("sum(sapwood_group_committed_offset) == 3000", &[]);
     signal::freeze(consumer.pid());
     brokers.run("bench produce -t orders --no-create -s 1000 -n 3000");
-    prometheus.assert_alerts("sapwood_group_members == 1", &["SapwoodGroupLagging"]);
+    prometheus.assert_alerts("sapwood_group_members == 1", &["SapwoodGroupStuck"]);
     let is_lag = |query: &String| query.starts_with("sum by (group) (max");
     let lag = expressions(&dashboard()).into_iter().find(is_lag).expect("the panel of the lag");
-    prometheus.assert_alerts(&format!("{lag} == 3000"), &["SapwoodGroupLagging"]);
+    prometheus.assert_alerts(&format!("{lag} == 3000"), &["SapwoodGroupStuck"]);
     signal::thaw(consumer.pid());
     prometheus.assert_alerts("sum(sapwood_group_committed_offset) == 6000", &[]);
 }

@@ -1,5 +1,6 @@
 //! The longer tasks of a log pipeline's operator.
 
+mod dismissal;
 mod erasure;
 mod indexer;
 mod limits;

@@ -4,6 +4,7 @@ mod access;
 mod backlogs;
 mod commands;
 mod dispatch;
+mod failures;
 mod faults;
 mod handover;
 mod hints;
