@@ -452,7 +452,7 @@ groups:
 
       - alert: SapwoodUnreadRecordsExpire
         expr: |
-          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"stuck_group|stopped_group|unread_topic|falling_behind", severity="error"}) > 0
+          max by (job, namespace, cluster, kind, subject) (sapwood_pipeline_problems{kind=~"stuck_group|stopped_group|unread_topic|never_committed|falling_behind|rebalance_loop", severity="error"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

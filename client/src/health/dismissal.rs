@@ -142,6 +142,7 @@ pub fn retain_relevant_dismissals(report: &mut Pipelines) {
     }
     addresses.extend(report.refusals.iter().map(|refusal| escaped(&refusal.client.address)));
     groups.extend(report.backlogs.iter().map(|backlog| escaped(&backlog.group)));
+    groups.extend(report.dropouts.iter().map(|dropouts| escaped(&dropouts.group)));
     groups.extend(report.failed_jobs.iter().map(|jobs| escaped(&jobs.group)));
     report.dismissals.retain(|member| {
         let Some((kind, name)) = parse(member).and_then(|(id, _)| id.split_once(':')) else {

@@ -1,31 +1,36 @@
 //! The rule for rebalance loops: consumers that keep running, but keep losing their membership.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::extension::{ClientName, DepartureCause, Dropouts, LagTrend, Pipelines};
 
-use super::display;
+use super::dismissal::Occurrence;
 use super::problem::{Problem, ProblemKind};
 use super::report::{Finding, Severity};
+use super::{display, groups};
 
 /// Returns a problem for each group that is in a loop, or that a dropout has brought to a stop.
 pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let mut held_up = BTreeSet::new();
+    let mut expiring_topics = BTreeMap::new();
     for backlog in reports.iter().flat_map(|report| &report.backlogs) {
         if backlog.trend() == LagTrend::Rebalancing {
             held_up.insert(&backlog.group);
+            if groups::is_about_to_lose(backlog) {
+                expiring_topics.insert(&backlog.group, backlog.topic.as_str());
+            }
         }
     }
     let mut problems = Vec::new();
     for dropouts in reports.iter().flat_map(|report| &report.dropouts) {
         if dropouts.is_loop() || held_up.contains(&dropouts.group) {
-            problems.push(problem(dropouts));
+            problems.push(problem(dropouts, expiring_topics.get(&dropouts.group).copied()));
         }
     }
     problems
 }
 
-fn problem(dropouts: &Dropouts) -> Problem {
+fn problem(dropouts: &Dropouts, expiring_topic: Option<&str>) -> Problem {
     let group = display::name(&dropouts.group);
     let consumer = display::client(&ClientName {
         address: dropouts.address.clone(),
@@ -42,7 +47,7 @@ fn problem(dropouts: &Dropouts) -> Problem {
         let reason = display::name(dropouts.reason.trim_end_matches('.'));
         history += &format!(", with the reason {reason}");
     }
-    let finding = Finding {
+    let mut finding = Finding {
         severity: Severity::Warning,
         cause: format!("Group {group} {state}: consumer {consumer} {behavior}."),
         advice: format!(
@@ -50,8 +55,17 @@ fn problem(dropouts: &Dropouts) -> Problem {
             display::argument(&dropouts.group, "GROUP")
         ),
     };
+    if let Some(topic) = expiring_topic {
+        finding.severity = Severity::Error;
+        finding.advice += &format!(
+            " It is about to lose records of topic {}. {}",
+            display::name(topic),
+            groups::keep_longer(topic)
+        );
+    }
     let subject = display::phrase(&dropouts.group);
-    Problem { kind: ProblemKind::RebalanceLoop, variant: 0, subject, finding, occurrence: None }
+    let occurrence = Occurrence::of(&dropouts.group, dropouts.span_ms);
+    Problem { kind: ProblemKind::RebalanceLoop, variant: 0, subject, finding, occurrence }
 }
 
 /// Returns what the consumer does, and the remedy.

@@ -15,7 +15,7 @@ use crate::replay::{COPY_SUFFIX, POSITION_SUFFIX};
 /// The time without a further loss after which a group that reads again counts as recovered.
 const RECOVERED_AFTER_MS: i64 = 60_000;
 
-/// The time before the deletion of unread records from which a stall may be an error.
+/// The time before the deletion of unread records from which a warning may become an error.
 const EXPIRY_ERROR_MS: i64 = 6 * 3_600_000;
 
 /// The prefix of the groups of kafka-console-consumer.sh, which never commit.
@@ -28,7 +28,9 @@ pub(super) fn problems(reports: &[Pipelines]) -> Vec<Problem> {
     let mut found =
         Vec::from_iter(backlogs.filter_map(|backlog| Some((classify(backlog)?, backlog))));
     for ((severity, kind), backlog) in &mut found {
-        if *severity == Severity::Warning && is_about_to_lose(*kind, backlog) {
+        // A loss is only a warning for an experiment, which stays one.
+        let may_escalate = *severity == Severity::Warning && *kind != ProblemKind::DeletedUnread;
+        if may_escalate && is_about_to_lose(backlog) {
             *severity = Severity::Error;
         }
     }
@@ -87,13 +89,12 @@ fn classify(backlog: &Backlog) -> Option<(Severity, ProblemKind)> {
     })
 }
 
-/// Returns whether the oldest record that waits for a stalled group has used up half of its
-/// retention, and has only hours left.
-fn is_about_to_lose(kind: ProblemKind, backlog: &Backlog) -> bool {
-    use ProblemKind as K;
-    let limit_ms = backlog.age_ms.unwrap_or(0).min(EXPIRY_ERROR_MS);
-    matches!(kind, K::StuckGroup | K::StoppedGroup | K::UnreadTopic)
-        && backlog.expires_ms.is_some_and(|ms| ms < limit_ms)
+/// Returns whether the time until a group loses records is only hours, and less than its oldest
+/// record has waited. That makes a warning an error.
+pub(super) fn is_about_to_lose(backlog: &Backlog) -> bool {
+    // A group that reads has more time than its oldest record.
+    let left_ms = if backlog.is_stalled() { backlog.expires_ms } else { backlog.loss_ms };
+    left_ms.is_some_and(|ms| ms < backlog.age_ms.unwrap_or(0).min(EXPIRY_ERROR_MS))
 }
 
 /// The lost records never come back. The loss counts as over once the group has moved past them,
@@ -167,7 +168,7 @@ fn falling_behind(backlog: &Backlog) -> (String, String) {
 }
 
 /// Returns the advice for records that are deleted too soon, by age or by size.
-fn keep_longer(topic: &str) -> String {
+pub(super) fn keep_longer(topic: &str) -> String {
     format!(
         "To gain time, keep records longer with `sapwood topic alter {} -c retention.ms=TIME`, \
         and raise any limit on the topic's size.",

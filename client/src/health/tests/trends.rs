@@ -59,6 +59,23 @@ fn a_group_that_falls_behind_is_named_with_both_rates_and_the_time_left() {
 }
 
 #[test]
+fn a_warning_becomes_an_error_when_records_are_about_to_expire() {
+    let expiring = |seconds: i64| Backlog { expires_ms: Some(seconds * 1000), ..stuck() };
+    let old = Backlog { age_ms: Some(100 * HOUR * 1000), ..expiring(7 * HOUR) };
+    let overtaken = Backlog { loss_ms: Some(100_000), ..slow() };
+    let keeps_ahead = Backlog { expires_ms: Some(1_000), ..slow() };
+    let cases: [Case; 6] = [
+        ("less than half of the retention", coordinating([expiring(91)]), &[(Warning, StuckGroup)]),
+        ("more than half", coordinating([expiring(89)]), &[(Error, StuckGroup)]),
+        ("many hours are left", coordinating([old]), &[(Warning, StuckGroup)]),
+        ("a slow group", coordinating([overtaken]), &[(Error, FallingBehind)]),
+        ("it reads the oldest in time", coordinating([keeps_ahead]), &[(Warning, FallingBehind)]),
+        ("a rebalance loop", dropping_out(3, Some(expiring(89))), &[(Error, RebalanceLoop)]),
+    ];
+    check(cases);
+}
+
+#[test]
 fn a_group_whose_consumers_drop_out_is_never_called_stopped() {
     let reading = || Some(Backlog { stalled_ms: 0, ..stuck() });
     let losing = Backlog { is_in_gap: true, is_short_lived: true, ..stopped() };
