@@ -17,7 +17,7 @@ const MESSAGE_FIELDS: [&str; 4] =
 const EVENT_COLUMNS: [&[&str]; 3] = [
     &["log.level", "level", "severity", "syslogseverity-text"],
     &["host.name", "host.hostname", "host", "hostname"],
-    &["service.name", "service", "app", "programname", "log.file.path"],
+    &["service.name", "service", "app", "programname"],
 ];
 /// The columns for the metrics of collectd.
 const COLLECTD_COLUMNS: [&str; 6] =
@@ -110,14 +110,28 @@ pub(crate) fn usual_columns(sample: &[Record]) -> Vec<String> {
     columns
 }
 
-/// Restores the line breaks and tabs that rsyslog writes as `#012` and `#011`. It takes an indented
-/// line as the proof, so that a text such as `order #0123` stays as it is.
+/// Restores the line breaks that rsyslog has escaped: as `#012` in a message from a socket, whose
+/// tabs become `#011`, and as `\n` in one from a file. It takes an indented line as the proof, so
+/// that texts such as `order #0123` and `C:\new` stay as they are.
 pub(crate) fn without_syslog_escapes(text: &str) -> Cow<'_, str> {
-    if text.contains("#012#011") || text.contains("#012\t") || text.contains("#012  ") {
-        Cow::Owned(text.replace("#012", "\n").replace("#011", "\t"))
-    } else {
-        Cow::Borrowed(text)
+    for line_break in ["#012", "\\n"] {
+        let mut later_lines = text.split(line_break).skip(1);
+        if later_lines.any(|line| ["#011", "\t", "  "].iter().any(|tab| line.starts_with(*tab))) {
+            return Cow::Owned(text.replace(line_break, "\n").replace("#011", "\t"));
+        }
     }
+    Cow::Borrowed(text)
+}
+
+/// Splits a line after the timestamp with which it begins. The first part is empty if it has none,
+/// or nothing else.
+pub(crate) fn split_timestamp(line: &str) -> (&str, &str) {
+    static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
+        let pattern = r"^\[?[0-9]{4}[-/][0-9]{2}[-/][0-9]{2}[T ][0-9:.,+Z-]{8,30}\]?[ \t]+";
+        Regex::new(pattern).expect("the pattern is valid")
+    });
+    let length = TIMESTAMP.find(line).map_or(0, |timestamp| timestamp.end());
+    line.split_at(if length < line.len() { length } else { 0 })
 }
 
 fn message_of(record: &Record) -> Option<(&'static str, String)> {
@@ -134,4 +148,34 @@ fn message_of(record: &Record) -> Option<(&'static str, String)> {
 
 fn as_lines(text: &str, chars_max: usize) -> String {
     truncate(without_syslog_escapes(text).trim(), chars_max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_are_restored_only_if_a_line_is_indented() {
+        for (text, expected) in [
+            ("failed#012cause#012#011at A", "failed\ncause\n\tat A"),
+            ("failed\\ncause\\n\tat A", "failed\ncause\n\tat A"),
+            ("Traceback:\\n  File", "Traceback:\n  File"),
+            ("order #0123 in C:\\new", "order #0123 in C:\\new"),
+        ] {
+            assert_eq!(without_syslog_escapes(text), expected);
+        }
+    }
+
+    #[test]
+    fn a_timestamp_is_split_off_only_before_other_text() {
+        for (line, rest) in [
+            ("2026-01-31 14:30:00,123 ERROR x", "ERROR x"),
+            ("2026-01-31T14:30:00.123456+00:00 web-1 x", "web-1 x"),
+            ("[2026/01/31 14:30:00] x", "x"),
+            ("2026-01-31T14:30:00Z ", "2026-01-31T14:30:00Z "),
+            ("at 2026-01-31 14:30:00 x", "at 2026-01-31 14:30:00 x"),
+        ] {
+            assert_eq!(split_timestamp(line).1, rest);
+        }
+    }
 }

@@ -12,7 +12,7 @@ use super::record_query::{FORMAT_FIELDS, repeat};
 use super::selection::Selection;
 use super::times;
 use crate::decode::{Cell, DisplayRecord};
-use crate::log_event::is_message;
+use crate::log_event::{is_message, split_timestamp};
 use crate::search::Level;
 use crate::submissions::Fields;
 
@@ -110,7 +110,7 @@ fn expanding_cell(
             input type="checkbox" aria-label="Expand the record" autocomplete="off" checked[is_expanded];
             // The topics of a search may have different fields for the message.
             @if let Some(event) = record.event.as_ref().filter(|_| leads_with_message) {
-                div.lead.lines { (in_field(event.field, &event.message, filter)) }
+                div.lead.lines { (log_line(event.field, &event.message, filter)) }
             } @else if let Some(cell) = lead.filter(|cell| !cell.text.is_empty()) {
                 div.lead { (in_field(&cell.name, &cell.text, filter)) }
             }
@@ -127,6 +127,16 @@ fn expanding_cell(
                 }
             }
         }
+    }
+}
+
+/// Renders a text that may begin with a timestamp. A row hides that until it is expanded, since it
+/// has a column for the time.
+fn log_line(name: &str, text: &str, filter: &Filter) -> Markup {
+    let (timestamp, rest) = split_timestamp(text);
+    html! {
+        @if !timestamp.is_empty() { span.timestamp { (in_field(name, timestamp, filter)) } }
+        (in_field(name, rest, filter))
     }
 }
 
@@ -152,7 +162,7 @@ pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
         Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => {
             highlight::json(json, filter)
         }
-        Some(text) => in_field("", text, filter),
+        Some(text) => log_line("", text, filter),
         None => data(None),
     }
 }

@@ -72,7 +72,10 @@ pub(super) async fn page(
     }
     let content = html! {
         div.viewer {
-            div.heading { (heading(&name, "Records")) }
+            div.heading {
+                (heading(&name, "Records"))
+                @if let Some(others) = context.fields.get("topics") { span.quiet { "and " (others) } }
+            }
             (search_bar::form(&context, &name))
             @match results {
                 Ok(results) => (results.render(true)),

@@ -24,7 +24,8 @@ fn top_values(console_client: &ConsoleClient, query: &str) -> String {
 async fn the_events_of_shippers_get_columns_a_level_and_their_stack_trace_as_lines() {
     let (_broker, client, _, console_client) = start(1).await;
     let line = format!("2026-01-31 14:30:00,123 ERROR [main] Payment failed\n{TRACE}");
-    let escaped = line.replace('\n', "#012").replace('\t', "#011");
+    let from_socket = line.replace('\n', "#012").replace('\t', "#011");
+    let from_file = line.replace('\n', "\\n");
     let filebeat = json!({
         "agent": {"type": "filebeat"}, "host": {"name": "web-1"},
         "log": {"offset": 7, "file": {"path": "/var/log/shop.log"}}, "message": line,
@@ -32,18 +33,18 @@ async fn the_events_of_shippers_get_columns_a_level_and_their_stack_trace_as_lin
     let logstash = json!({"event": {"original": line}, "host": {"name": "web-1"}, "message": line});
     let logback = json!({"level": "ERROR", "message": "Payment failed", "stack_trace": TRACE});
     let rsyslog = json!({
-        "msg": escaped, "hostname": "web-1", "programname": "shop", "syslogseverity": "5",
+        "msg": from_file, "hostname": "web-1", "programname": "shop", "syslogseverity": "5",
     });
     let otlp = json!({"resourceLogs": [{"scopeLogs": [{"logRecords": [{
         "severityText": "ERROR", "body": {"stringValue": "Payment failed"},
         "attributes": [{"key": "exception.stacktrace", "value": {"stringValue": TRACE}}],
     }]}]}]});
     for (name, value, columns) in [
-        ("filebeat", filebeat.to_string(), "message,host.name,log.file.path"),
+        ("filebeat", filebeat.to_string(), "message,host.name"),
         ("logstash", logstash.to_string(), "message,host.name"),
         ("logback", logback.to_string(), "message,level"),
         ("rsyslog", rsyslog.to_string(), "msg,hostname,programname"),
-        ("syslog", format!("2026-01-31T14:30:00.123456+00:00 web-1 shop {escaped}"), "-"),
+        ("syslog", format!("2026-01-31T14:30:00.123456+00:00 web-1 shop {from_socket}"), "-"),
         ("otlp", otlp.to_string(), "resourceLogs.scopeLogs.logRecords.body.stringValue"),
     ] {
         let topic = client.create(NewTopic::new(name).partitions(1)).await.expect("a topic");
