@@ -47,7 +47,7 @@ struct Unprinted {
 
 struct Download {
     context: PageContext,
-    /// Collects the notes. Its deadline does not apply.
+    /// Collects the notes. It has no deadline.
     cluster_query: ClusterQuery,
     cluster: Cluster,
     search: Arc<Search>,

@@ -116,7 +116,7 @@ function countAll(chart) {
     setText(find(".summary"), update.summary);
     chart.innerHTML = update.histogram;
     if (!isCutShort || table.tBodies[table.tBodies.length - 1] !== found) return;
-    setText(find("[data-reason]"), update.reason ?? "");
+    find("[data-reason]").innerHTML = update.reason ?? "";
     // The search begins again, so it takes a moment to catch up with the page.
     if (update.rows !== null) latest = parseRows(update.rows);
     if (latest && (update.next !== null || latest.length >= found.rows.length)) {
@@ -232,7 +232,7 @@ function openChoices(element) {
   const { field, value } = element.dataset;
   const choice = (label, changes) => create("button", { textContent: label, onclick: () => location.assign(address("records", changes)) });
   // Without a column for the message, the last one takes the remaining width, and stays last.
-  const added = columns.length > 0 ? columns.toSpliced(table.querySelector(".value + .field") ? columns.length : -1, 0, field) : ["message", field];
+  const added = columns.length > 0 ? columns.toSpliced(table.querySelector(".time + .value, .value + .field") ? columns.length : -1, 0, field) : ["message", field];
   openMenu(element, `${field} = ${value}`, [
     choice("Filter for this value", { field, is: value }),
     choice("Filter out this value", { field, not: value }),

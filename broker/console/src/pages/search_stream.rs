@@ -25,7 +25,7 @@ use super::ranges::{Extents, Narrowed, remaining_text};
 use super::record_row::rows;
 use super::selection::Selection;
 use super::tail::credential_of;
-use super::{histogram, no_match, numbers, record_query, top_values, words};
+use super::{histogram, no_match, numbers, record_query, times, top_values, words};
 use crate::decode::LISTED_CHARS;
 use crate::query::ClusterQuery;
 use crate::search::{Goal, Scan, Search};
@@ -33,7 +33,7 @@ use crate::sessions;
 
 struct Stream {
     context: PageContext,
-    /// Collects the notes. Its deadline does not apply.
+    /// Collects the notes. It has no deadline.
     cluster_query: ClusterQuery,
     selection: Selection,
     /// The field whose top values are sent instead of the rows.
@@ -77,7 +77,8 @@ struct Update {
     next: Option<String>,
     /// The reasons why records may be missing.
     notes: Vec<String>,
-    /// The reason why nothing has matched, in the last line of a search that counts all matches.
+    /// The reason why nothing has matched as HTML, in the last line of a search that counts all
+    /// matches.
     reason: Option<String>,
     /// True in the last line. A response that ends without it has failed.
     done: bool,
@@ -209,7 +210,7 @@ impl Stream {
             rows: rows.unwrap_or_default(),
             values,
             notes,
-            reason,
+            reason: reason.map(|reason| times::sentence(&reason).into_string()),
             done,
         })
     }

@@ -79,7 +79,8 @@ async fn every_format_is_decoded_for_the_viewer_and_its_filters_but_not_for_down
     console_client.sees("/topics/t/records/0/3", &format!("Protobuf, schema id {proto}"));
     console_client.sees("/topics/t/records/0/0?format=hex", "Value hex 0000 00 00 00 00");
 
-    console_client.sees("/topics/t/records", "Key level message");
+    console_client.sees("/topics/t/records", "message level Key");
+    console_client.sees("/topics/t/values?top=level", "error 4 − info 1");
     let page = console_client.complete("/topics/t/records?where=level%3Derror");
     assert_eq!(numbers(&page), [3, 2, 1, 0]);
     assert_eq!(page.matches("<tr data-level=\"error\"").count(), 4);
