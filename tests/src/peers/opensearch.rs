@@ -55,7 +55,7 @@ appender.console.type=Console
 appender.console.name=console
 appender.console.layout.type=PatternLayout
 appender.console.layout.pattern=%d %p %c{1} %m%n
-rootLogger.level=info
+rootLogger.level=warn
 rootLogger.appenderRef.console.ref=console
 ";
 

@@ -33,6 +33,7 @@ const CONCURRENT_CASES: &[NamedCase] = &[
     ("fields", rejections::too_many_fields_make_a_dead_letter),
     ("grok", rejections::a_line_that_the_pipeline_cannot_parse_is_a_dead_letter),
     ("processors", rejections::each_failure_of_a_processor_is_a_dead_letter),
+    ("together", rejections::a_record_that_fails_its_whole_request_is_the_only_dead_letter),
     ("large", rejections::a_large_request_is_split_and_a_large_record_is_a_dead_letter),
     ("stopped", rejections::a_rejected_record_stops_its_partition_without_dead_letters),
     ("killed", waits::a_kill_during_a_block_loses_nothing),

@@ -120,6 +120,19 @@ pub(super) fn each_failure_of_a_processor_is_a_dead_letter(case: &Case) {
     assert_eq!(case.numbers(), [1]);
 }
 
+/// For each of these records, OpenSearch rejects all others in the same request too.
+pub(super) fn a_record_that_fails_its_whole_request_is_the_only_dead_letter(case: &Case) {
+    case.put("/_ingest/pipeline/{}", &json!({"processors": [{"set": {"field": "a", "value": 1}}]}));
+    let mut values = Vec::from_iter((0..100).map(event));
+    values.insert(10, r#"{"twice":1,"twice":2}"#.to_owned());
+    values.insert(50, r#"{"_routing":1}"#.to_owned());
+    values.insert(90, r#"{"_if_seq_no":-5}"#.to_owned());
+    case.write(values);
+    case.run_to_end(&format!("{} --pipeline {}", case.arguments(), case.name));
+    assert_eq!(case.dead_letter_offsets(), [10, 50, 90]);
+    assert_eq!(case.numbers(), Vec::from_iter(0..100));
+}
+
 /// This case bypasses the proxy, because OpenSearch may close the connection in mid-request.
 pub(super) fn a_large_request_is_split_and_a_large_record_is_a_dead_letter(case: &Case) {
     // OpenSearch refuses random text for its compressed size, and repeated text only later.

@@ -1,6 +1,6 @@
 //! The writer, which retries a batch until each of its records is stored or rejected.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,6 +59,11 @@ impl Writer {
             let size = lines.len();
             let pending_before = pending.len();
             let retry_reason = match self.engine.bulk(lines, count).await {
+                Ok(results) if is_rejected_together(&pending, &results) => {
+                    // Smaller requests find the document that is the cause.
+                    limit = (size / 2).max(1);
+                    None
+                }
                 Ok(results) => {
                     limit = limit.saturating_mul(2).min(ceiling);
                     self.apply(results, &mut pending, rejections)
@@ -163,6 +168,29 @@ fn next_request(body: &Bytes, pending: &VecDeque<Document>, limit: usize) -> (us
         lines.extend_from_slice(&body[document.lines.clone()]);
     }
     (count, lines.into())
+}
+
+/// Returns whether documents may have been rejected for the fault of another one. `results` are
+/// those of the first documents of `pending`.
+///
+/// If OpenSearch cannot pass a document to a pipeline, for example because it has a field twice,
+/// it gives the same error to all documents for that index. A topic has only one index.
+fn is_rejected_together(pending: &VecDeque<Document>, results: &[ItemResult]) -> bool {
+    let is_rejected = |result: &ItemResult| matches!(result, ItemResult::Rejected(_));
+    if !results.iter().any(is_rejected) {
+        return false;
+    }
+    // The result that all documents of a topic have, or `None` if they differ.
+    let mut common_results = BTreeMap::new();
+    for (document, result) in pending.iter().zip(results) {
+        let common = common_results.entry(&document.record.partition.topic).or_insert(Some(result));
+        if *common != Some(result) {
+            *common = None;
+        }
+    }
+    let is_shared =
+        |result: &ItemResult| results.iter().filter(|other| *other == result).count() > 1;
+    common_results.into_values().flatten().any(|result| is_rejected(result) && is_shared(result))
 }
 
 /// Names a record and the reason of its failure, on one line. The reason may quote the record.
