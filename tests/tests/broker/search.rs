@@ -69,7 +69,8 @@ async fn a_search_finds_what_people_type_or_says_why_it_does_not() {
         let page = console_client.complete(&format!("/topics/t/records?{query}"));
         assert_has(&text(&page).replace("&gt;", ">"), reason);
         let (last, _) = streamed(&console_client, &query);
-        assert_has(last["reason"].as_str().expect("a reason"), reason);
+        let html = last["reason"].as_str().expect("a reason");
+        assert_has(&text(html).replace("&gt;", ">"), reason);
     }
     let printed = run_in("UTC", &broker, "topic consume t -e --where status=200 --grep x", None);
     assert_has(&printed.err, "matches --grep");
