@@ -276,6 +276,7 @@ impl Fetcher {
             let Some(reset) = self.options.reset else { return Err(error) };
             tracing::info!(%partition, %offset, "the offset is out of range and is reset");
             positions.set_position(partition, Position::Resetting(reset));
+            positions.out_of_range.entry(partition.clone()).or_insert(offset);
             return Ok(());
         }
         let bytes = data.records.unwrap_or_default();
@@ -312,8 +313,9 @@ impl Fetcher {
             return Err(error);
         }
         let mut records = Vec::new();
+        let mut bytes = 0;
         let mut paused = Vec::new();
-        while records.len() < self.options.poll_records_max {
+        while self.has_space(&records, bytes) {
             let Some(mut fetched) = self.completed.pop_front() else { break };
             // Records that a seek has made obsolete are dropped even if their partition is paused,
             // since they keep their whole response in memory.
@@ -325,7 +327,7 @@ impl Fetcher {
                 paused.push(fetched);
                 continue;
             }
-            let drained = self.drain_fetch(&mut fetched, &mut records);
+            let drained = self.drain_fetch(&mut fetched, &mut records, &mut bytes);
             positions.advance(&fetched.partition, fetched.next, fetched.epoch);
             // Record which leader returned these records. A newer leader may have overwritten them,
             // so it must validate the position.
@@ -344,17 +346,22 @@ impl Fetcher {
         Ok(records)
     }
 
-    /// Returns whether all records of the fetch have been read.
+    /// Returns whether a poll may add to these records, which have this size.
+    fn has_space(&self, records: &[Record], bytes: usize) -> bool {
+        records.len() < self.options.poll_records_max && bytes < self.options.poll_bytes_max
+    }
+
+    /// Returns whether all records of the fetch have been read. `bytes` is the size of `records`.
     fn drain_fetch(
         &self,
         fetched: &mut CompletedFetch,
         records: &mut Vec<Record>,
+        bytes: &mut usize,
     ) -> Result<bool, Error> {
-        while records.len() < self.options.poll_records_max {
-            match fetched.take()? {
-                Some(record) => records.push(record),
-                None => return Ok(true),
-            }
+        while self.has_space(records, *bytes) {
+            let Some(record) = fetched.take()? else { return Ok(true) };
+            *bytes += record.size_in_bytes();
+            records.push(record);
         }
         Ok(false)
     }

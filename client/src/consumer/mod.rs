@@ -31,6 +31,7 @@ mod record;
 mod subscription;
 mod validation;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -228,6 +229,12 @@ impl Consumer {
     /// Returns all known positions, in the form that [`Consumer::commit_offsets`] takes.
     pub fn positions(&self) -> Committed {
         self.positions.to_commit()
+    }
+
+    /// Returns the partitions in which the reset policy has replaced a position that was out of
+    /// range since the last call, each with that position. Retention may have deleted its records.
+    pub fn take_out_of_range(&mut self) -> BTreeMap<TopicPartition, Offset> {
+        std::mem::take(&mut self.positions.out_of_range)
     }
 
     /// Returns the end of the partition as of the last fetch: the high watermark, or the last

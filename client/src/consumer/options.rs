@@ -34,6 +34,8 @@ pub struct ConsumerOptions {
     pub poll_interval_max: Duration,
     /// The maximum number of records that one poll returns.
     pub poll_records_max: usize,
+    /// The size of the records, after decompression, at which a poll returns no more of them.
+    pub poll_bytes_max: usize,
     /// The time that the broker may wait for records before it answers a fetch.
     pub fetch_wait: Duration,
     /// The number of bytes that the broker waits for within that time.
@@ -61,6 +63,7 @@ impl Default for ConsumerOptions {
             heartbeat_interval: Duration::from_secs(3),
             poll_interval_max: Duration::from_secs(300),
             poll_records_max: 500,
+            poll_bytes_max: usize::MAX,
             fetch_wait: Duration::from_millis(500),
             fetch_bytes_min: 1,
             fetch_bytes_max: 50 << 20,

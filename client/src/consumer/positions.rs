@@ -52,6 +52,8 @@ pub(super) struct PartitionState {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Positions {
     states: BTreeMap<TopicPartition, PartitionState>,
+    /// The positions that were out of range and have been reset, until the application takes them.
+    pub(super) out_of_range: BTreeMap<TopicPartition, Offset>,
 }
 
 impl Positions {

@@ -27,3 +27,15 @@ pub struct Record {
     /// The headers, in order.
     pub headers: Vec<Header>,
 }
+
+impl Record {
+    /// Returns the memory of its key, its value and its headers, in bytes.
+    pub fn size_in_bytes(&self) -> usize {
+        let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+        let mut size = len(&self.key) + len(&self.value);
+        for header in &self.headers {
+            size += size_of::<Header>() + header.key.len() + len(&header.value);
+        }
+        size
+    }
+}

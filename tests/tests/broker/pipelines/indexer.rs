@@ -128,6 +128,26 @@ async fn settings_cannot_weaken_the_guarantee() {
 }
 
 #[tokio::test]
+async fn a_new_group_has_a_lag_while_the_engine_refuses_its_first_records() {
+    let indexing = Indexing::start(1);
+    indexing.write(0..5, |_| false).await;
+    indexing.sink.state().behavior = Behavior::RefusesEvery(1);
+    let indexer = indexing.spawn("logs");
+    await_output(&indexer, "indexed 0, dead letters 0, rate 0/s, lag 5");
+    assert_eq!(indexing.committed().await, [(0, 0)].into());
+}
+
+#[tokio::test]
+async fn records_that_were_deleted_unread_cause_a_warning() {
+    let indexing = Indexing::start(1);
+    indexing.write(0..10, |_| false).await;
+    indexing.exits(0, "logs -o :2");
+    indexing.pipeline.run("topic trim logs -o 6 -y");
+    assert_has(&indexing.exits(0, "logs -e -q"), "logs-0 no longer has offset 2");
+    assert_eq!(indexing.sink.numbers(), [0, 1, 6, 7, 8, 9]);
+}
+
+#[tokio::test]
 async fn a_topic_that_is_created_again_ends_the_command() {
     let indexing = Indexing::start(1);
     indexing.write(0..2, |_| false).await;
@@ -167,11 +187,17 @@ async fn values_with_a_schema_are_decoded_or_become_dead_letters() {
 fn mistakes_at_the_start_have_the_usual_exit_codes() {
     let indexing = Indexing::start(1);
     indexing.write_file("typo", "apikey=secret");
+    indexing.write_file("bare", "secret");
+    indexing.pipeline.run("topic create compacted -c cleanup.policy=compact");
     indexing.write_file("half", "password=secret");
     let dead = format!("logs -e --to http://127.0.0.1:{}", free_port());
     for (behavior, arguments, code, message) in [
         (Behavior::Normal, "logs -e --to es1:9200", 2, "https://HOST:9200"),
         (Behavior::Normal, "logs -e --to https://ann:secret@es1", 2, "contains a login"),
+        (Behavior::Normal, "logs -e --to https://ann:secret,x@es1", 2, "contains a login"),
+        (Behavior::Normal, "logs -e --to https://es1/?key=secret", 2, "address 1"),
+        (Behavior::Normal, "logs -e --to-config bare", 2, "has no value"),
+        (Behavior::Normal, "logs -e --dead-letters compacted", 2, "is compacted"),
         (Behavior::Normal, "logs -e --to-config typo", 2, "unknown key \"apikey\""),
         (Behavior::Normal, "logs -e --to-config half", 2, "both username and password"),
         (Behavior::Normal, "logs -e --dead-letters logs", 2, "its own dead letter topic"),

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
-use client::producer::Record;
+use client::producer::{Compression, ProducerOptions, Record};
+use protocol::ids::PartitionIndex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use sapwood_tests::bulk_sink::{Behavior, BulkSink};
 use sapwood_tests::fixtures::indexing::{Indexing, await_output};
-use sapwood_tests::process::signal;
+use sapwood_tests::process::{resident_bytes, signal};
 use sapwood_tests::test_client::partitions_of;
 use serde_json::Value;
 
@@ -126,6 +127,37 @@ async fn requests_shrink_until_a_proxy_lets_them_through() {
     indexing.sink.state().behavior = Behavior::DropsAbove(5_000);
     indexing.exits(0, "logs -e");
     assert_eq!(indexing.sink.numbers(), Vec::from_iter(0..200));
+}
+
+#[tokio::test]
+async fn records_that_compress_well_do_not_fill_the_memory() {
+    let indexing = Indexing::start(1);
+    let options = ProducerOptions { compression: Compression::Zstd, ..ProducerOptions::default() };
+    let producer = indexing.pipeline.client().producer(options).expect("a producer");
+    for _ in 0..150 {
+        producer.write(Record::new(name("logs"), vec![b'a'; 900_000])).await.expect("a record");
+    }
+    indexing.sink.state().behavior = Behavior::RefusesEvery(1);
+    let indexer = indexing.spawn("logs");
+    await_output(&indexer, "waiting for the engine");
+    let resident = resident_bytes(indexer.pid());
+    assert!(resident < 100_000_000, "the indexer has {resident} bytes");
+}
+
+#[tokio::test]
+async fn an_idle_indexer_notices_new_partitions_and_a_dead_broker() {
+    let mut indexing = Indexing::start(1);
+    indexing.write(0..1, |_| false).await;
+    let mut indexer = indexing.spawn("logs --timeout 2s");
+    indexing.await_committed(1).await;
+    indexing.pipeline.run("topic alter logs -p 2");
+    let record = Record::new(name("logs"), "new").partition(PartitionIndex(1));
+    indexing.pipeline.client().write([record]).await.expect("a record");
+    indexing.await_committed(2).await;
+
+    indexing.pipeline.0.kill();
+    await_output(&indexer, "waiting for the brokers");
+    assert!(indexer.stop(LIMIT).expect("it stops").success());
 }
 
 #[tokio::test]

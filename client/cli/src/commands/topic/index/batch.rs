@@ -60,12 +60,7 @@ impl Batch {
 
     /// Counts a record that was read, whether or not it is added.
     pub(super) fn count_read(&mut self, record: &Record) {
-        let len = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
-        self.read_bytes += len(record.key.as_deref()) + len(record.value.as_deref());
-        for header in &record.headers {
-            self.read_bytes +=
-                size_of_val(header) + header.key.len() + len(header.value.as_deref());
-        }
+        self.read_bytes += record.size_in_bytes();
     }
 
     /// Adds a record. `decoded` replaces its value, if that has a schema.

@@ -58,6 +58,11 @@ impl EngineConfig {
                         "compression={value}: expected gzip or none"
                     )));
                 }
+                // Such a line may be a secret without its key.
+                (_, "") if !key.starts_with("ssl.") => {
+                    return Err(Failure::usage("a line in --to-config has no value")
+                        .advise("write each line as KEY=VALUE, such as api.key=…"));
+                }
                 _ if key.starts_with("ssl.") => config.tls.set(key, value)?,
                 _ => {
                     return Err(Failure::usage(format!("unknown key \"{key}\" in --to-config"))

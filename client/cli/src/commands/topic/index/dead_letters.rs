@@ -1,13 +1,15 @@
 //! Dead letters: the records that the engine has rejected, in a topic of their own.
 
-use client::cluster::Cluster;
+use client::admin::Admin;
 use client::error::Error;
 use client::producer::{Acks, Compression, Producer, ProducerOptions, Record};
 use client::untrusted::command_line;
+use protocol::acl::Operation;
 use protocol::ids::TopicName;
 
 use super::batch::Rejection;
 use super::document::{Encoder, ORIGIN_HEADER};
+use crate::commands::topic::facts::TopicConfigs;
 use crate::commands::topic::require;
 use crate::failure::{Exit, Failure};
 
@@ -26,10 +28,11 @@ impl DeadLetters {
     /// Fails if the topic does not exist. One that the broker created on first use would have a
     /// retention and a replication factor that nobody has chosen.
     pub(super) async fn open(
-        cluster: &Cluster,
+        admin: &Admin,
         topic: TopicName,
         group: &str,
     ) -> Result<Self, Failure> {
+        let cluster = admin.cluster();
         if let Err(failure) = require(cluster, std::slice::from_ref(&topic)).await {
             if failure.exit() != Exit::Existence {
                 return Err(failure);
@@ -37,6 +40,7 @@ impl DeadLetters {
             let command = command_line("sapwood topic create", &topic, "");
             return Err(failure.advise(format!("`{command}` creates it")));
         }
+        refuse_compaction(admin, &topic).await?;
         // The user's settings do not apply, since a commit relies on `acks=all`.
         let options = ProducerOptions {
             acks: Acks::All,
@@ -44,6 +48,7 @@ impl DeadLetters {
             compression: Compression::Zstd,
             record_bytes: RECORD_BYTES_MAX,
             buffer_bytes: RECORD_BYTES_MAX,
+            delivery_timeout: cluster.options().operation_timeout,
             create_topics: false,
             ..ProducerOptions::default()
         };
@@ -93,4 +98,24 @@ impl DeadLetters {
             .header("__dlq.errors.message", reason.clone())
             .header(ORIGIN_HEADER, encoder.topic(&source.topic).origin(record).to_string())
     }
+}
+
+/// Fails if the topic is compacted, unless the user may not see its settings.
+async fn refuse_compaction(admin: &Admin, topic: &TopicName) -> Result<(), Failure> {
+    // A denied request would appear in the audit log, and in the health report.
+    let permitted = admin.topic_operations(std::slice::from_ref(topic)).await?;
+    if !permitted.iter().all(|operations| operations.allows(Operation::DescribeConfigs)) {
+        return Ok(());
+    }
+    let settings = TopicConfigs::of(admin, std::iter::once(topic)).await?;
+    let policy = settings.configs(topic).iter().find(|entry| entry.name == "cleanup.policy");
+    if policy
+        .and_then(|entry| entry.value.as_deref())
+        .is_some_and(|value| value.contains("compact"))
+    {
+        return Err(Failure::usage(format!("dead letter topic \"{topic}\" is compacted"))
+            .because("it would keep only the last dead letter of each key")
+            .advise("give --dead-letters a topic with cleanup.policy=delete"));
+    }
+    Ok(())
 }

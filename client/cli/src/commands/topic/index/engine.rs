@@ -50,8 +50,7 @@ impl Engine {
         pipeline: Option<&str>,
         config: &EngineConfig,
     ) -> Result<Self, Failure> {
-        let addresses: Vec<Url> =
-            addresses.iter().map(|text| parse_address(text)).collect::<Result<_, _>>()?;
+        let addresses = parse_addresses(addresses)?;
         let uses_tls = addresses.iter().any(|address| address.scheme() == "https");
         // Plain HTTP also works on a system without trusted authorities.
         let mut builder = plain_client();
@@ -105,7 +104,8 @@ impl Engine {
                 .because(reason)
                 .with_exit(exit)
         };
-        let advice = "check the scheme, the host and the port in --to";
+        let advice =
+            "check the scheme, the host and the port in --to, and any HTTP_PROXY or HTTPS_PROXY";
         let get = async |url: Url| {
             exchange_within(self.client.get(url), timeout, RESPONSE_BYTES_MAX).await.map_err(
                 |error| {
@@ -184,18 +184,29 @@ impl Engine {
     }
 }
 
-fn parse_address(text: &str) -> Result<Url, Failure> {
-    // The message must not repeat the URL, which has a password.
-    if text.contains('@') {
+/// Parses the addresses. A message never repeats one, since it may contain a secret.
+fn parse_addresses(texts: &[String]) -> Result<Vec<Url>, Failure> {
+    if texts.iter().any(|text| text.contains('@')) {
         return Err(Failure::usage("an address in --to contains a login")
             .because("other users of this machine can read the arguments of a process")
             .advise("set username and password in --to-config"));
     }
-    match Url::parse(text) {
-        Ok(url) if matches!(url.scheme(), "http" | "https") && url.query().is_none() => Ok(url),
-        _ => Err(Failure::usage(format!("invalid address {text:?} in --to"))
-            .advise("use the form https://HOST:9200 or http://HOST:9200")),
+    let mut addresses = Vec::new();
+    for text in texts {
+        match Url::parse(text) {
+            Ok(url) if matches!(url.scheme(), "http" | "https") && url.query().is_none() => {
+                addresses.push(url)
+            }
+            _ => {
+                return Err(Failure::usage(format!(
+                    "address {} in --to is invalid",
+                    addresses.len() + 1
+                ))
+                .advise("use the form https://HOST:9200 or http://HOST:9200"));
+            }
+        }
     }
+    Ok(addresses)
 }
 
 /// Returns a URL below an address, which may have a path of its own behind a proxy.

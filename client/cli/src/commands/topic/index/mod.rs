@@ -9,6 +9,7 @@
 //! Delivery is at least once, and each document's id makes a repetition harmless
 //! (docs/decisions/indexer.md).
 
+mod assignment;
 mod batch;
 mod config;
 mod dead_letters;
@@ -27,6 +28,7 @@ use clap::Args;
 use client::admin::Admin;
 use client::cluster::ClusterView;
 use client::consumer::{Assignor, ConsumerOptions, Isolation};
+use client::error::Error;
 use client::offsets::{Committed, CommittedOffset, OffsetAt};
 use client::untrusted::command_line;
 use protocol::ids::{TopicName, TopicPartition};
@@ -57,8 +59,11 @@ const FETCH_BYTES: usize = 4 << 20;
 const FETCH_BYTES_MIN: usize = 1 << 20;
 /// The time for which a fetch of idle partitions can delay the next one of a resumed partition.
 const FETCH_WAIT: Duration = Duration::from_millis(100);
-/// The number of records in one poll. A batch is checked for its size only between polls.
+/// The limits of one poll. A batch is checked for its size only between polls.
 const POLL_RECORDS: usize = 1_000;
+const POLL_BYTES: usize = 512 << 10;
+/// The time within which new partitions are noticed.
+const METADATA_AGE: Duration = Duration::from_secs(10);
 
 /// The arguments of `sapwood topic index`.
 #[derive(Debug, Args)]
@@ -116,7 +121,7 @@ impl Index {
         let view = require(admin.cluster(), &topics).await?;
         let mut dead_letters = None;
         if let Some(topic) = dead_letter_topic {
-            dead_letters = Some(DeadLetters::open(admin.cluster(), topic, &self.group).await?);
+            dead_letters = Some(DeadLetters::open(&admin, topic, &self.group).await?);
         }
         engine.check(self.brokers.timeout()).await?;
 
@@ -192,17 +197,7 @@ impl Index {
             None if self.exit_at_end => RangeEnd::End,
             None => return Ok(None),
         };
-        let list = async |at| -> Result<Ends, Failure> {
-            let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
-            let mut offsets = Ends::new();
-            for (partition, listed) in admin.list_offsets(&wanted, Isolation::ReadCommitted).await?
-            {
-                if let Some(offset) = listed?.offset {
-                    offsets.insert(partition, offset);
-                }
-            }
-            Ok(offsets)
-        };
+        let list = async |at| Ok(list_offsets(admin, partitions, at).await?);
         Ok(Some(ends(stop, &BTreeMap::new(), Isolation::ReadCommitted, list).await?))
     }
 
@@ -211,6 +206,8 @@ impl Index {
             fetch_bytes_max: (FETCH_BYTES / view.brokers.len().max(1)).max(FETCH_BYTES_MIN),
             fetch_wait: FETCH_WAIT,
             poll_records_max: POLL_RECORDS,
+            poll_bytes_max: POLL_BYTES,
+            view_age_max: METADATA_AGE,
             ..ConsumerOptions::default()
         };
         self.brokers.settings()?.apply_to_consumer(&mut options);
@@ -224,4 +221,20 @@ impl Index {
         options.assignors = vec![Assignor::RoundRobin, Assignor::Range];
         Ok(options)
     }
+}
+
+/// Returns an offset of each partition that has one, as a `read_committed` consumer sees it.
+async fn list_offsets(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    at: OffsetAt,
+) -> Result<Ends, Error> {
+    let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
+    let mut offsets = Ends::new();
+    for (partition, listed) in admin.list_offsets(&wanted, Isolation::ReadCommitted).await? {
+        if let Some(offset) = listed?.offset {
+            offsets.insert(partition, offset);
+        }
+    }
+    Ok(offsets)
 }

@@ -1,19 +1,29 @@
 //! The counts and warnings that the operator sees.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use client::admin::Admin;
+use client::cluster::Cluster;
 use client::consumer::Consumer;
+use client::error::Error;
+use client::offsets::OffsetAt;
 use client::wording::grouped;
+use protocol::ids::TopicName;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::assignment::Assignment;
+use super::list_offsets;
+use super::writer::Writer;
+use crate::commands::topic::remaining::Ends;
 use crate::progress::Status;
 use crate::terminal::print_note;
 
 /// The shortest time between two warnings of one kind.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
-/// The time over which the rate is measured.
+/// The time over which the rate is measured, and after which the ends are listed again.
 const RATE_WINDOW: Duration = Duration::from_secs(5);
 
 /// Counts the results of all batches, and prints their warnings.
@@ -35,10 +45,11 @@ struct Warning {
 #[derive(Debug)]
 pub(super) struct StatusLine {
     status: Status,
-    shown: String,
+    writer: Arc<Writer>,
+    /// The ends of all partitions. The consumer does not learn those of the paused ones.
+    ends: watch::Receiver<Ends>,
     /// The start of the current window of the rate, and the number of stored records at that time.
     window: (Instant, u64),
-    rate: u64,
 }
 
 impl Reporter {
@@ -75,47 +86,61 @@ impl Warning {
 }
 
 impl StatusLine {
-    pub(super) fn new() -> Self {
-        Self {
-            status: Status::default(),
-            shown: String::new(),
-            window: (Instant::now(), 0),
-            rate: 0,
-        }
+    /// Starts a task that asks for the ends of these topics until the line is dropped.
+    pub(super) fn start(cluster: Cluster, topics: Vec<TopicName>, writer: Arc<Writer>) -> Self {
+        let (sender, ends) = watch::channel(Ends::new());
+        let shared_writer = Arc::clone(&writer);
+        tokio::spawn(async move {
+            let admin = Admin::new(cluster);
+            while !sender.is_closed() {
+                match list_ends(&admin, &topics).await {
+                    Ok(ends) => drop(sender.send_replace(ends)),
+                    // An idle consumer retries in silence, so only this shows a dead broker or a
+                    // deleted topic.
+                    Err(error) => {
+                        shared_writer.reporter.warn_of_waiting(&format!("the brokers: {error}"))
+                    }
+                }
+                tokio::time::sleep(RATE_WINDOW).await;
+            }
+        });
+        Self { status: Status::default(), writer, ends, window: (Instant::now(), 0) }
     }
 
-    /// Shows the current state. `unfinished` is the number of records in batches, and `stopped`
-    /// that of the partitions that a rejected record has stopped.
-    pub(super) fn update(
-        &mut self,
-        reporter: &Reporter,
-        consumer: &Consumer,
-        unfinished: usize,
-        stopped: usize,
-    ) {
+    /// Shows the current state.
+    pub(super) fn update(&mut self, assignment: &Assignment, consumer: &Consumer) {
+        // Before the first assignment, a lag of zero would be untrue.
+        if assignment.finished.is_empty() {
+            return;
+        }
+        let reporter = &self.writer.reporter;
         let stored = reporter.stored.load(Ordering::Relaxed);
         let (began, stored_before) = self.window;
-        self.rate = ((stored - stored_before) as f64 / began.elapsed().as_secs_f64()) as u64;
+        let rate = ((stored - stored_before) as f64 / began.elapsed().as_secs_f64()) as u64;
         if began.elapsed() >= RATE_WINDOW {
             self.window = (Instant::now(), stored);
         }
-        let mut lag = unfinished as u64;
-        for partition in consumer.assignment() {
-            if let (Some(position), Some(end)) =
-                (consumer.position(&partition), consumer.end(&partition))
-            {
-                lag += u64::try_from(end.get() - position.get()).unwrap_or(0);
-            }
+        let mut lag = 0;
+        for (partition, finished) in &assignment.finished {
+            let listed = self.ends.borrow().get(partition).copied();
+            let end = listed.max(consumer.end(partition)).unwrap_or_default();
+            lag += u64::try_from(end.get() - finished.offset.get()).unwrap_or(0);
         }
         let mut text =
-            format!("{}, rate {}/s, lag {}", reporter.totals(), grouped(self.rate), grouped(lag));
-        if stopped > 0 {
-            text += &format!(", stopped partitions {stopped}");
+            format!("{}, rate {}/s, lag {}", reporter.totals(), grouped(rate), grouped(lag));
+        if !assignment.stopped.is_empty() {
+            text += &format!(", stopped partitions {}", assignment.stopped.len());
         }
-        // An idle indexer does not fill its log.
-        if text != self.shown {
-            self.shown.clone_from(&text);
-            self.status.show(text);
-        }
+        self.status.show(text);
     }
+}
+
+/// Returns the last stable offset of each partition.
+async fn list_ends(admin: &Admin, topics: &[TopicName]) -> Result<Ends, Error> {
+    let view = admin.cluster().require(topics).await?;
+    let mut partitions = Vec::new();
+    for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
+        partitions.extend(topic.topic_partitions());
+    }
+    list_offsets(admin, &partitions, OffsetAt::End).await
 }

@@ -16,6 +16,7 @@ use super::document::Encoder;
 use super::engine::{BulkError, Engine};
 use super::response::ItemResult;
 use super::status::Reporter;
+use crate::denials;
 
 /// The size limit for a request, before compression. A larger document is sent alone.
 const REQUEST_BYTES_MAX: usize = 5 << 20;
@@ -137,7 +138,10 @@ impl Writer {
         for failures in 1.. {
             let failed = dead_letters.write(rejections, &self.encoder).await;
             let Some((rejection, error)) = failed.first() else { break };
-            let reason = describe(&rejection.record, &error.to_string());
+            let mut reason = describe(&rejection.record, &error.to_string());
+            if let Some(advice) = denials::advice(error) {
+                reason += &format!("; try: {advice}");
+            }
             self.reporter.warn_of_waiting(&format!("dead letter topic \"{topic}\": {reason}"));
             rejections = failed.into_iter().map(|(rejection, _)| rejection).collect();
             back_off(failures).await;
