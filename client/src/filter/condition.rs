@@ -3,6 +3,8 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
+use jiff::Timestamp;
+
 use super::candidate::{Candidate, RequiredLiteral};
 use super::json::Json;
 use super::number::Number;
@@ -30,16 +32,18 @@ pub(super) enum Test {
     Exists,
     /// Passes a value that matches any of the operands.
     Matches(Scope, Vec<Operand>),
-    /// Compares a number with numbers, even those in strings, and any other operand with strings.
-    Compares(fn(Ordering) -> bool, Vec<u8>),
+    /// Compares a number with numbers, even those in strings, and any other operand with strings:
+    /// as instants if both are times with an offset, and otherwise as text.
+    Compares(fn(Ordering) -> bool, Vec<u8>, Option<Timestamp>),
 }
 
 /// One value of a list.
 #[derive(Clone, Debug)]
 pub(super) struct Operand {
+    text: String,
     pattern: Pattern,
-    /// The text, if it is a number that JSON numbers of any notation can equal.
-    number: Option<String>,
+    /// True if the text is a number that JSON numbers of any notation can equal.
+    is_number: bool,
     /// Every match contains one of these.
     literals: Vec<RequiredLiteral>,
 }
@@ -69,7 +73,7 @@ impl Condition {
 
     /// Calls `each` with every text that the name stands for, and with whether it is a string. If
     /// the record has no field with exactly that path, these are the fields whose paths end with
-    /// it, in any case.
+    /// it. Case does not matter.
     pub(super) fn for_each_value(&self, record: &Record, each: &mut dyn FnMut(&[u8], bool)) {
         if for_each_exact_value(&self.name, record, each) {
             return;
@@ -91,15 +95,28 @@ impl Condition {
         if self.is_negated || !is_about_field {
             return marks;
         }
-        if let Test::Matches(_, operands) = &self.test {
+        if let Test::Matches(scope, operands) = &self.test {
+            let blanked = scope.with_blank_escapes(text.as_bytes());
             for operand in operands {
-                marks.extend(operand.pattern.marks(text));
+                let mut found = operand.pattern.marks(text);
+                if let Some(blanked) = blanked.as_ref().filter(|_| found.is_empty()) {
+                    found = operand.pattern.marks(blanked);
+                }
+                marks.extend(found);
             }
         }
         if marks.is_empty() && self.test.passes(text.as_bytes(), false, &mut Vec::new()) {
             marks.push(0..text.len());
         }
         marks
+    }
+
+    /// Returns the first value that the condition looks for.
+    pub(super) fn wanted(&self) -> Option<&str> {
+        match &self.test {
+            Test::Matches(_, operands) if !self.is_negated => Some(&operands.first()?.text),
+            _ => None,
+        }
     }
 
     fn may_pass(&self, candidate: &Candidate<'_>) -> bool {
@@ -117,7 +134,7 @@ impl Test {
     pub(super) fn compares(accepts: fn(Ordering) -> bool, operand: &str) -> Self {
         let mut prepared = Vec::new();
         Scope::Whole.prepare(operand.as_bytes(), &mut prepared);
-        Self::Compares(accepts, prepared)
+        Self::Compares(accepts, prepared, instant(operand.as_bytes()))
     }
 
     /// Tests one value. The content of `buffer` does not matter: it only saves allocations.
@@ -127,10 +144,20 @@ impl Test {
             Self::Matches(scope, operands) => {
                 // A string is compared as text, because the version `1.10` is not `1.1`.
                 let number = if is_string { None } else { Number::parse(text) };
-                scope.prepare(text, buffer);
-                operands.iter().any(|operand| operand.matches(buffer, number))
+                let mut matches = |text: &[u8]| {
+                    scope.prepare(text, buffer);
+                    operands.iter().any(|operand| operand.matches(buffer, number))
+                };
+                // The `\n` in `C:\new` is no line break, so both readings count.
+                matches(text)
+                    || scope.with_blank_escapes(text).is_some_and(|text| matches(text.as_bytes()))
             }
-            Self::Compares(accepts, operand) => {
+            Self::Compares(accepts, operand, time) => {
+                if let Some(time) = time
+                    && let Some(value) = instant(text)
+                {
+                    return accepts(value.cmp(time));
+                }
                 if let Some(operand) = Number::parse(operand) {
                     return Number::parse(text)
                         .is_some_and(|value| accepts(value.compare(operand)));
@@ -151,13 +178,14 @@ impl Operand {
             Some(number) => Vec::from(number.halves().map(|half| RequiredLiteral::of(&half))),
             None => vec![RequiredLiteral::of(&text)],
         };
-        let number = number.is_some().then(|| text.clone());
-        Self { pattern: Pattern::new(parts, scope), number, literals }
+        let is_number = number.is_some();
+        Self { text, pattern: Pattern::new(parts, scope), is_number, literals }
     }
 
     fn matches(&self, prepared: &[u8], number: Option<Number<'_>>) -> bool {
         if let Some(number) = number
-            && let Some(own) = self.number.as_ref().and_then(|own| Number::parse(own.as_bytes()))
+            && self.is_number
+            && let Some(own) = Number::parse(self.text.as_bytes())
         {
             return number.compare(own).is_eq();
         }
@@ -192,8 +220,13 @@ fn for_each_exact_value(name: &str, record: &Record, each: &mut dyn FnMut(&[u8],
     json.for_each_value(name, &mut |value| each(&value.text(), value.is_string()))
 }
 
+/// Reads a time that has an offset, as in RFC 3339.
+fn instant(text: &[u8]) -> Option<Timestamp> {
+    str::from_utf8(text).ok()?.parse().ok()
+}
+
 /// Returns whether `end` is the path or its last parts, in any case.
-fn ends_with_parts(path: &[u8], end: &[u8]) -> bool {
+pub(super) fn ends_with_parts(path: &[u8], end: &[u8]) -> bool {
     let Some(start) = path.len().checked_sub(end.len()) else { return false };
     (start == 0 || path[start - 1] == b'.') && path[start..].eq_ignore_ascii_case(end)
 }

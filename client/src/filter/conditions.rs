@@ -146,10 +146,16 @@ impl fmt::Display for Expression {
             Self::Text(_, source) => f.write_str(source),
             Self::Field(condition) => f.write_str(&condition.source),
             Self::Not(term) => write!(f, "NOT {term}"),
-            Self::All(terms) => write!(f, "({})", joined(terms, " ")),
-            Self::Any(terms) => write!(f, "({})", joined(terms, " OR ")),
+            Self::All(terms) => write_enclosed(f, &joined(terms, " ")),
+            Self::Any(terms) => write_enclosed(f, &joined(terms, " OR ")),
         }
     }
+}
+
+fn write_enclosed(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
+    // A last word such as `main(` would take the closing parenthesis for its own.
+    let is_open = text.matches('(').count() > text.matches(')').count();
+    write!(f, "({text}{})", if is_open { " " } else { "" })
 }
 
 fn joined(terms: &[Expression], separator: &str) -> String {

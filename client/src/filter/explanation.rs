@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use protocol::ids::{TimestampMs, TopicPartition};
 
 use super::candidate::Candidate;
+use super::condition::Test;
+use super::pattern::Scope;
 use super::sample::{Sample, shortened};
 use super::{Clause, Conditions, Filter, TimeRange};
 use crate::boxed;
@@ -98,7 +100,8 @@ impl Explanation {
         let owner = agree(topics.len(), "topic's", "topics'");
         match firsts.first().zip(newest.last()) {
             Some((first, last)) => format!(
-                "found no records {range}; the {owner} records are from {} to {}",
+                "found no records {range}; the {owner} records begin with one from {}, and the \
+                 newest is from {}",
                 show(*first),
                 show(*last)
             ),
@@ -135,11 +138,22 @@ impl Explanation {
                 let conditions = term.on_fields();
                 let names = BTreeSet::from_iter(conditions.iter().map(|condition| &condition.name));
                 let mut hints = Vec::new();
+                // The sample also has records that the earlier clauses reject.
+                let scope =
+                    if self.clauses_passed > 0 { "ignoring the other conditions, " } else { "" };
                 for name in names.into_iter().take(HINTS_MAX) {
-                    hints.push(self.sample.hint(name));
+                    hints.push(format!("{scope}{}", self.sample.hint(name)));
+                    if let Some(alternative) = self.sample.alternative(name) {
+                        hints.push(format!("`{alternative}` finds that value in another field"));
+                    }
                 }
                 // A line copied from a log, such as `error: timeout`, reads as a condition.
-                if conditions.iter().any(|condition| condition.source.contains(": ")) {
+                let may_be_text = conditions.iter().any(|condition| {
+                    let is_unknown = !self.sample.has_values(&condition.name);
+                    let has_words = matches!(condition.test, Test::Matches(Scope::Words, _));
+                    condition.source.contains(": ") || (is_unknown && has_words)
+                });
+                if may_be_text {
                     hints.push("a text with a colon needs double quotes".to_owned());
                 }
                 hints

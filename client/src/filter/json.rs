@@ -27,7 +27,8 @@ impl<'a> Json<'a> {
     /// whether the field exists.
     ///
     /// A dot in the path either separates two names, or belongs to one, as in the events of many
-    /// loggers.
+    /// loggers. Case does not matter. The first field with the path counts, so the rest of the
+    /// text is not read.
     pub(super) fn for_each_value(self, path: &str, each: &mut dyn FnMut(Self)) -> bool {
         self.for_each_value_within(path.as_bytes(), DEPTH_MAX, each)
     }
@@ -97,19 +98,20 @@ impl<'a> Json<'a> {
         let mut items = self.items();
         while let Some(name) = items.next() {
             let name = name.text();
-            let inner = path.strip_prefix(&*name);
+            let inner = path
+                .split_at_checked(name.len())
+                .and_then(|(start, inner)| start.eq_ignore_ascii_case(&name).then_some(inner));
             // Entering a value needs no search for its end.
             if let Some([b'.', inner @ ..]) = inner
                 && Self(items.rest()).for_each_value_within(inner, depth, each)
             {
                 return true;
             }
-            match (items.next(), inner) {
-                (Some(value), Some([])) => value.for_each_element(each),
-                (Some(_), _) => continue,
-                (None, _) => break,
+            let Some(value) = items.next() else { break };
+            if inner.is_some_and(<[u8]>::is_empty) {
+                value.for_each_element(each);
+                return true;
             }
-            return true;
         }
         false
     }

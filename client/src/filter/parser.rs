@@ -103,6 +103,9 @@ impl Parser<'_> {
         if self.is_at_end() || self.is_at_keyword(&AND) || self.is_at_keyword(&OR) {
             return Err(format!("AND, OR, NOT or a parenthesis lacks a condition; {QUOTE}"));
         }
+        if self.rest.strip_prefix('+').is_some_and(begins_term) {
+            return Err(format!("leave out the +, because all conditions must hold; {QUOTE}"));
+        }
         if self.take_negation(follows_keyword) {
             let negated = self.nested(|parser| parser.term(true))?;
             return Ok(Expression::Not(Box::new(negated)));
@@ -127,8 +130,13 @@ impl Parser<'_> {
         }
         let word = self.word(|_| false)?;
         let mut source = start[..start.len() - self.rest.len()].to_owned();
-        // Before another condition, this word would be read as a negation.
-        if source.eq_ignore_ascii_case("not") {
+        // Beside another condition, such a word would be read as a negation, an operator or the
+        // rest of a list.
+        let continues_previous = source.starts_with([':', ',']);
+        if continues_previous && source.contains(['*', '"', '\\']) {
+            return Err(format!("a word begins with {}; {QUOTE}", &source[..1]));
+        }
+        if continues_previous || source.eq_ignore_ascii_case("not") {
             source = format!("\"{source}\"");
         }
         Ok(Expression::Text(Text::of_parts(&word.parts()?), source))
@@ -185,7 +193,8 @@ impl Parser<'_> {
             return Ok(None);
         };
         // Times, URLs and the paths of programming languages have colons too.
-        let may_be_name = name.is_quoted || name.text.starts_with(begins_name);
+        let is_any_field = self.rest.starts_with("*:") || self.rest.starts_with("*.");
+        let may_be_name = name.is_quoted || name.text.starts_with(begins_name) || is_any_field;
         if operator == ":" && (!may_be_name || rest.starts_with("://") || rest.starts_with("::")) {
             return Ok(None);
         }
@@ -193,7 +202,9 @@ impl Parser<'_> {
             return Err(format!("{operator} lacks the name of a field; {QUOTE}"));
         }
         if name.parts()?.len() > 1 {
-            return Err("a name cannot have wildcards; its last part is enough".into());
+            return Err(
+                "a name cannot have wildcards; write its last part, or only the value".into()
+            );
         }
         self.rest = &rest[operator.len()..];
         Ok(Some((format!("{prefix}{}", name.text), operator)))
@@ -210,6 +221,11 @@ impl Parser<'_> {
             (":", _) => Scope::Words,
             ("=" | "!=", _) => Scope::Whole,
             ("~" | "!~", _) => Scope::Anywhere,
+            (_, [operand]) if operand.text.split(['-', '+', '/']).next() == Some("now") => {
+                return Err(
+                    "it cannot compare with now; use the time range, as in from -15m".into()
+                );
+            }
             (_, [operand]) => {
                 let accepts = match operator.trim_start_matches(':') {
                     ">" => Ordering::is_gt,
@@ -232,7 +248,15 @@ impl Parser<'_> {
         let is_enclosed = self.take("(");
         let mut values = vec![self.value(name)?];
         while self.take(",") || (is_enclosed && self.take_keyword(&OR)) {
-            values.push(self.value(name)?);
+            let value = self.value(name)?;
+            // `a:1,b:2` would find nothing.
+            let has_name = value.text.starts_with(begins_name) && value.text.contains(':');
+            if has_name && !value.is_quoted && !value.text.contains("://") {
+                return Err(format!(
+                    "a list has only values; write A:1 B:2 or A:1 OR B:2, or {QUOTE}"
+                ));
+            }
+            values.push(value);
         }
         if is_enclosed && !self.take(")") {
             return Err(format!("write a list as {name}=A,B or {name}:(A OR B); {QUOTE}"));
@@ -286,6 +310,10 @@ impl Parser<'_> {
                 _ => {}
             }
             length += c.len_utf8();
+        }
+        let mut escaped = rest[..length].split('\\').skip(1);
+        if escaped.any(|after| !after.starts_with(char::is_alphanumeric)) {
+            return Err(format!("a backslash escapes nothing here; {QUOTE}"));
         }
         self.rest = &rest[length..];
         Ok(Word { text: rest[..length].to_owned(), is_quoted: false })
@@ -355,8 +383,11 @@ fn combined(mut terms: Vec<Expression>, combine: fn(Vec<Expression>) -> Expressi
 /// Returns whether the text begins with a `-` or `!` that negates what follows. In `-1` or `--help`
 /// it does not.
 fn is_negation(text: &str) -> bool {
-    let negated = text.strip_prefix(['-', '!']);
-    negated.is_some_and(|rest| rest.starts_with(begins_name) || rest.starts_with(['"', '(']))
+    text.strip_prefix(['-', '!']).is_some_and(begins_term)
+}
+
+fn begins_term(text: &str) -> bool {
+    text.starts_with(begins_name) || text.starts_with(['"', '('])
 }
 
 fn begins_name(c: char) -> bool {

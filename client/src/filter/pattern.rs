@@ -99,6 +99,19 @@ impl Pattern {
 }
 
 impl Scope {
+    /// Returns a text with as many spaces in place of the line breaks and tabs that a logger has
+    /// escaped, which would run into the next word. `None` if that can make no difference.
+    pub(super) fn with_blank_escapes(self, text: &[u8]) -> Option<String> {
+        if self != Self::Words || memchr::memchr2(b'#', b'\\', text).is_none() {
+            return None;
+        }
+        let mut blanked = String::from_utf8_lossy(text).into_owned();
+        for escape in ["#011", "#012", "\\n", "\\t"] {
+            blanked = blanked.replace(escape, &" ".repeat(escape.len()));
+        }
+        Some(blanked)
+    }
+
     /// Replaces the content of `prepared` with the text in the form in which patterns compare it.
     pub(super) fn prepare(self, text: &[u8], prepared: &mut Vec<u8>) {
         prepared.clear();

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::condition::{Condition, HEADER};
+use super::condition::{Condition, HEADER, ends_with_parts};
 use super::json::Json;
+use super::parser::quoted;
+use super::pattern::{Pattern, Scope};
 use crate::consumer::Record;
 use crate::nearest::{nearest, question};
 use crate::wording::{counted, list};
@@ -28,6 +30,8 @@ pub(super) struct Sample {
     names: BTreeSet<String>,
     /// Some values for each name in the conditions: one more than is shown, if there are that many.
     values: BTreeMap<String, BTreeSet<String>>,
+    /// For a name in the conditions, a condition that finds the wanted value in another field.
+    alternatives: BTreeMap<String, String>,
 }
 
 impl Sample {
@@ -54,6 +58,11 @@ impl Sample {
             });
         }
         for condition in conditions {
+            if !self.alternatives.contains_key(&condition.name)
+                && let Some(found) = alternative(condition, value)
+            {
+                self.alternatives.insert(condition.name.clone(), found);
+            }
             let values = self.values.entry(condition.name.clone()).or_default();
             condition.for_each_value(record, &mut |text, _| {
                 if values.len() <= SHOWN_MAX {
@@ -72,6 +81,7 @@ impl Sample {
         for name in &other.names {
             self.add_name(name.as_bytes());
         }
+        self.alternatives.extend(other.alternatives.clone());
         for (name, others) in &other.values {
             let values = self.values.entry(name.clone()).or_default();
             for value in others {
@@ -82,12 +92,24 @@ impl Sample {
         }
     }
 
+    /// Returns a condition that finds in another field what was wanted of this one.
+    pub(super) fn alternative(&self, name: &str) -> Option<&String> {
+        self.alternatives.get(name)
+    }
+
+    pub(super) fn has_values(&self, name: &str) -> bool {
+        self.values.get(name).is_some_and(|values| !values.is_empty())
+    }
+
     /// Describes the values that a name in a condition has, or else the names that exist.
     pub(super) fn hint(&self, name: &str) -> String {
         let sample = format!("a sample of {}", counted(self.records, "record"));
         let shown_name = shortened(name.as_bytes());
         if let Some(values) = self.values.get(name).filter(|values| !values.is_empty()) {
             return format!("in {sample}, {shown_name:?} is {}", some_of(values, "or"));
+        }
+        if self.names.iter().any(|path| ends_with_parts(path.as_bytes(), name.as_bytes())) {
+            return format!("in {sample}, {shown_name:?} is empty");
         }
         let is_header = name.starts_with(HEADER);
         let mut others = self.names.clone();
@@ -122,13 +144,34 @@ pub(super) fn shortened(text: &[u8]) -> String {
     }
 }
 
+/// Returns a condition on the first other field that has the wanted value as a word.
+fn alternative(condition: &Condition, value: &[u8]) -> Option<String> {
+    let wanted = condition.wanted().filter(|text| (1..=TEXT_BYTES_MAX).contains(&text.len()))?;
+    let pattern = Pattern::new(&[wanted], Scope::Words);
+    let mut prepared = Vec::new();
+    let mut found = None;
+    Json::document(value)?.for_each_field(&mut |path, field| {
+        let is_other = !ends_with_parts(path, condition.name.as_bytes());
+        if found.is_none() && is_other && field.is_string() && path.len() <= TEXT_BYTES_MAX {
+            Scope::Words.prepare(&field.text(), &mut prepared);
+            if pattern.matches(&prepared) {
+                let name = quoted(&String::from_utf8_lossy(path));
+                found = Some(format!("{name}:{}", quoted(wanted)));
+            }
+        }
+    });
+    found
+}
+
 /// Returns the paths that are like a name, as a whole or in their last part.
 fn similar<'a>(name: &str, paths: &'a BTreeSet<String>) -> Vec<&'a str> {
     let last_part = |path: &'a String| path.rsplit('.').next().unwrap_or(path);
-    let mut similar = nearest(name, paths.iter().map(String::as_str));
+    let typed = name.rsplit('.').next().unwrap_or(name);
+    // A very short name is a part of almost any text.
+    let long_paths = || paths.iter().filter(|path| 2 * last_part(path).len() >= typed.len());
+    let mut similar = nearest(name, long_paths().map(String::as_str));
     if similar.is_empty() {
-        let typed = name.rsplit('.').next().unwrap_or(name);
-        for part in nearest(typed, BTreeSet::from_iter(paths.iter().map(last_part)).into_iter()) {
+        for part in nearest(typed, BTreeSet::from_iter(long_paths().map(last_part)).into_iter()) {
             similar.extend(paths.iter().find(|path| last_part(path) == part).map(String::as_str));
         }
     }

@@ -115,6 +115,24 @@ fn searches_mean_what_they_mean_in_kibana() {
 }
 
 #[test]
+fn times_escapes_and_the_case_of_names_do_not_hide_a_record() {
+    for (value, search, is_match) in [
+        (r#"{"t":"2026-01-31T12:00:00+02:00"}"#, "t<2026-01-31T11:00:00Z", true),
+        (r#"{"t":"2026-01-31T12:00:00.5Z"}"#, "t>2026-01-31T07:00:00-05:00", true),
+        (r#"{"t":"2026-01-31T12:00:00Z"}"#, "t>2026-01-31T08:00:00-05:00", false),
+        (r#"{"t":"2026-01-31T12:00:00Z"}"#, "t>2026-01-30", true),
+        (r#"{"m":"a#012java.io.IOException"}"#, "m:java.io.IOException", true),
+        (r#"{"m":"a#012#011at b\\nCaused by"}"#, "m:at m:\"Caused by\"", true),
+        (r#"{"m":"C:\\new"}"#, "m:new", true),
+        (r#"{"id":1,"user":{"id":7}}"#, "id=7 OR ID=7", false),
+        (r#"{"Level":"info","log":{"level":"error"}}"#, "level=error OR Level=error", false),
+        (r#"{"Id":"one","id":"two"}"#, "id=one ID=one Id!=two", true),
+    ] {
+        assert_eq!(filter(search).matches(&record(value)), is_match, "{value} {search}");
+    }
+}
+
+#[test]
 fn matches_are_marked_in_any_case() {
     let marked = |search: &str, name: &str, text: &'static str| {
         let marks = filter(search).marks_in_field(name, text);
@@ -123,12 +141,13 @@ fn matches_are_marked_in_any_case() {
     assert_eq!(marked("müller -said", "", "so MÜLLER said"), ["MÜLLER"]);
     assert_eq!(marked("message:web", "message", "a webhook of Web-1"), ["Web"]);
     assert_eq!(marked("level=info,error", "log.level", "ERROR"), ["ERROR"]);
+    assert_eq!(marked("message:at", "message", "a#011at b"), ["at"]);
     assert!(marked("level=error", "message", "error").is_empty());
 }
 
 #[test]
 fn an_empty_result_names_the_condition_that_no_record_meets() {
-    let other = r#"{"log": {"level": "info"}, "status": 200}"#;
+    let other = r#"{"log": {"level": "info"}, "status": 200, "tags": [], "x": 1}"#;
     for (search, expected) in [
         ("timeout", "searched 2 records, and none matches `timeout`"),
         ("level=fatal", r#"; in a sample of 2 records, "level" is "ERROR" or "info""#),
@@ -139,6 +158,11 @@ fn an_empty_result_names_the_condition_that_no_record_meets() {
         ),
         ("zzz=1", r#"has no field "zzz", but "host.name", "log.level", "#),
         ("panic: oops", "a text with a colon needs double quotes"),
+        ("Bar.java:12", "a text with a colon needs double quotes"),
+        ("NullPointerException: boom", r#"has no field "NullPointerException", but "#),
+        ("level=refused", "`message:refused` finds that value in another field"),
+        ("level:info status:503", "ignoring the other conditions, in a sample of 2 records"),
+        ("tags:*", r#""tags" is empty"#),
         ("header:sorce=web", r#"did you mean "header:source"?"#),
     ] {
         let parsed = filter(search);
@@ -210,6 +234,7 @@ fn text_is_found_as_it_is_stored_and_as_it_is_displayed() {
     for text in ["", "u00fc", "Müller", "MÜLLER", "Error", "\"status\": 504", "[ \"x\","] {
         assert!(is_found(text), "{text}");
     }
+    assert!(is_found(r#""name":"b""#) && is_found(r#""status":504"#));
     assert!(!is_found("muller") && !is_found("y  z"));
 }
 
@@ -230,6 +255,15 @@ fn malformed_conditions_are_refused() {
         "a:[1 TO 2]",
         "a:(1 AND 2)",
         "a.*=1",
+        "*:error",
+        "*.level:error",
+        "+level:error +status:500",
+        "level:(warn OR level:error)",
+        "level:error,status:500",
+        r"url:http\://x",
+        r"path:\/var\/log",
+        "@timestamp<now-1d",
+        "@timestamp>=now",
         "(a=1",
         "a=1)",
         "()",

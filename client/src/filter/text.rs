@@ -17,7 +17,7 @@ struct Needle {
     text: String,
     pattern: Pattern,
     literal: RequiredLiteral,
-    /// The text without the spaces around its punctuation, if it has both.
+    /// The text without the spaces around its punctuation, if it has any.
     compacted: Option<Vec<u8>>,
 }
 
@@ -40,12 +40,10 @@ impl Text {
             return Self(None);
         }
         let bytes = text.as_bytes();
-        let is_spaced =
-            bytes.iter().any(u8::is_ascii_whitespace) && bytes.iter().any(is_punctuation);
         Self(Some(Box::new(Needle {
             pattern: Pattern::new(parts, Scope::Anywhere),
             literal: RequiredLiteral::of(&text),
-            compacted: is_spaced.then(|| compacted(&folded(bytes))),
+            compacted: bytes.iter().any(is_punctuation).then(|| compacted(&folded(bytes))),
             text,
         })))
     }

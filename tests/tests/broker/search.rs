@@ -58,7 +58,7 @@ async fn a_search_finds_what_people_type_or_says_why_it_does_not() {
         ("--where", "where", "levle=error", r#"did you mean "log.level"?"#),
         ("--where", "where", "level=info status>=500", "none of those matches `status>=500`"),
         ("--value-contains", "value", "level=error", "belong in the filter"),
-        ("--from", "from", "2021-01-01", "records are from 2020-01-01"),
+        ("--from", "from", "2021-01-01", "begin with one from 2020-01-01"),
     ] {
         for command in ["consume t -e", "dump t"] {
             let printed = run_in("UTC", &broker, &format!("topic {command} {flag}"), Some(search));
@@ -121,7 +121,7 @@ async fn times_without_an_offset_are_local_and_are_shown_with_one() {
 
 #[tokio::test]
 async fn a_time_range_finds_late_records_and_survives_a_clock_that_is_ahead() {
-    let (broker, client, topic, _) = start(3).await;
+    let (broker, client, topic, console_client) = start(3).await;
     // The minutes of the records of each partition. The range is from 600 to 660.
     let partitions: [&[i64]; 3] = [
         // Records are late by less than an hour, and one by more.
@@ -151,6 +151,8 @@ async fn a_time_range_finds_late_records_and_survives_a_clock_that_is_ahead() {
     assert_eq!(found, "610 611 612 620");
     assert_has(&note, "more than an hour late may be missing; `-o :end` reads to the end");
     assert_eq!(search(" -o :end"), ("610 611 612 620 630".to_owned(), String::new()));
+    let file = console_client.get("/topics/t/download?from=1970-01-01T10:00&to=1970-01-01T11:00");
+    assert_has(file.header("content-disposition").expect("a file"), "t-may-lack-late-records.");
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ use futures::stream;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
-use super::ranges::Extents;
+use super::ranges::{Extents, Narrowed};
 use super::record_query;
 use super::selection::Selection;
 use super::tail::credential_of;
@@ -71,11 +71,12 @@ pub(super) async fn stream(
         return Err(PageError(StatusCode::SERVICE_UNAVAILABLE, reason));
     }
     // The format has no place for a warning, so the name of the file carries it.
-    let suffix =
+    let held_back =
         if extents.held_back(&cluster_query).await > 0 { "-until-open-transaction" } else { "" };
     let cluster_query = cluster_query.for_stream();
     let narrow = extents.narrow(&cluster_query, &context.allowance, &context.fields, &search);
-    let mut ranges = Box::pin(narrow).await?.ranges;
+    let Narrowed { mut ranges, stops_early } = Box::pin(narrow).await?;
+    let late = if stops_early { "-may-lack-late-records" } else { "" };
     // A log is read fastest from its start, and the file can then be written to another topic in
     // the right order.
     let search = Arc::new(Search { newest_first: false, limit: RECORDS, ..search });
@@ -94,7 +95,7 @@ pub(super) async fn stream(
         let lines = Box::pin(download.next_chunk()).await?;
         io::Result::Ok(lines.map(|lines| (lines, download)))
     });
-    let disposition = format!("attachment; filename=\"{name}{suffix}.jsonl\"");
+    let disposition = format!("attachment; filename=\"{name}{held_back}{late}.jsonl\"");
     Ok((
         [
             (header::CONTENT_TYPE, "application/x-ndjson".into()),
