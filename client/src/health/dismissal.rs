@@ -44,6 +44,12 @@ impl Problem {
         (self.finding.severity == Severity::Warning).then(|| id(self.kind, &occurrence.name))
     }
 
+    /// Returns whether `word` is its kind, or its `KIND:NAME`, even if it cannot be dismissed.
+    pub fn is_selected_by(&self, word: &str) -> bool {
+        let name = self.occurrence.as_ref().map_or(&self.subject, |occurrence| &occurrence.name);
+        word == self.kind.name() || word == id(self.kind, name)
+    }
+
     /// Returns whether an operator has dismissed it, which has made it a notice.
     pub fn is_dismissed(&self) -> bool {
         self.occurrence.as_ref().is_some_and(|occurrence| occurrence.is_dismissed)

@@ -70,8 +70,8 @@ impl PipelineFacts {
         let mut used = BTreeSet::new();
         for problem in &problems {
             let Some(id) = problem.dismissal_id() else { continue };
-            let selects = |word: &&String| **word == id || *word == problem.kind.name();
-            let selectors = Vec::from_iter(wanted.iter().filter(selects));
+            let selectors =
+                Vec::from_iter(wanted.iter().filter(|word| problem.is_selected_by(word)));
             if !selectors.is_empty() {
                 used.extend(selectors);
                 plan.added.push(dismissals.member(&id));

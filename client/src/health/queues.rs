@@ -93,11 +93,21 @@ fn failing_dead_letters(failure: &DeadLetterFailure) -> Problem {
     let name = display::name(&failure.group);
     let topic = display::name(&failure.topic);
     let reason = display::phrase(failure.reason.trim_end_matches('.'));
+    // Only the reason names the dead letter topic.
+    let missing =
+        reason.strip_prefix("topic ").and_then(|rest| rest.strip_suffix(" does not exist"));
+    let remedy = match missing {
+        Some(missing) => format!(
+            "Run `sapwood topic create {} -c errors.deadletterqueue.group.enable=true`",
+            display::argument(missing, "TOPIC")
+        ),
+        None => "Remove that cause".to_owned(),
+    };
     let finding = Finding {
         severity: Severity::Error,
         cause: format!("Group {name} cannot write the dead letters of topic {topic}: {reason}."),
         advice: format!(
-            "Remove that cause; the broker tries again within 30 s. `sapwood group describe {}` \
+            "{remedy}; the broker tries again within 30 s. `sapwood group describe {}` \
             counts the records that wait. They stop their partition in the end, or are lost with \
             errors.deadletterqueue.on.failure=drop.",
             display::argument(&failure.group, "GROUP")

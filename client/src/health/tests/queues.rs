@@ -52,3 +52,20 @@ fn failed_jobs_have_their_commonest_cause_and_a_way_back() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+#[test]
+fn a_missing_dead_letter_topic_has_the_command_that_creates_it() {
+    for (reason, expected) in [
+        ("topic dlq.jobs does not exist", "Run `sapwood topic create dlq.jobs -c "),
+        ("the disk is full", "Remove that cause;"),
+    ] {
+        let failure = DeadLetterFailure {
+            span_ms: 15_000,
+            reason: reason.into(),
+            ..DeadLetterFailure::default()
+        };
+        let report = Pipelines { dead_letter_failures: vec![failure], ..Pipelines::default() };
+        let text = read(vec![report]).concat();
+        assert!(text.contains(expected), "{text}");
+    }
+}

@@ -42,7 +42,8 @@ fn only_the_traffic_that_leaves_its_zone_has_a_price() {
         ("--zones 3 --consumers 2", [400, 1_200, 800, 800]),
         ("--zones 3 --consumers 0", [400, 1_200, 0, 0]),
         ("--zones 3 --replicas 1 --brokers 3", [400, 0, 400, 0]),
-        ("--zones 3 --replicas 2 --brokers 3", [400, 600, 400, 200]),
+        ("--zones 3 --replicas 2", [400, 600, 400, 200]),
+        ("--zones 3 --zone-price 0", [0, 0, 0, 0]),
         ("--zones 3 --zone-price 10 --disk-price 40", [200, 600, 200, 200]),
     ] {
         let [producers, replication, consumers] = figures(options, TRAFFIC);

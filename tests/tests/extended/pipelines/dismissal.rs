@@ -68,11 +68,13 @@ fn a_dismissal_needs_a_permission_holds_for_everyone_and_survives_a_restart() {
     await_metrics(&ops, [1.0, 0.0]);
     assert_has(&doctor(&address(&pipeline)).concat(), &format!("`sapwood doctor --dismiss {ID}`"));
     assert_has(&pipeline.fail("doctor --dismiss stopped_group:other"), ID);
+    assert_has(&pipeline.fail("doctor --dismiss stoped_group:archiver"), "no kind of finding");
     assert_eq!(with(&ada, &["doctor", "--dismiss", ID]).code, Some(4), "she may only see it");
 
     assert_has(&pipeline.run(&format!("doctor --dismiss {ID}")), "dismissed: Group \"archiver\"");
     await_metrics(&ops, [0.0, 1.0]);
     assert_has(&with(&ada, &["doctor", "-o", "csv"]).out, "Dismissed: Group");
+    assert_has(&pipeline.fail(&format!("doctor --dismiss {ID}")), "is already dismissed");
     let mut eve = RawClient::log_in(logins.parse().expect("an address"), "eve", "secret");
     let facts = eve.call(0, &DescribePipelines::default()).content.expect("the facts");
     assert!(facts.dismissals.is_empty(), "she may not learn the group's name: {facts:?}");

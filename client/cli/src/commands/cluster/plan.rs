@@ -72,7 +72,7 @@ pub struct Plan {
     /// Number of consumer groups, each of which reads every record
     #[arg(long, value_name = "N", default_value_t = 1)]
     consumers: u16,
-    /// Number of brokers [default: the replication factor]
+    /// Number of brokers [default: the replication factor, or --zones if that is higher]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
     brokers: Option<u16>,
     /// Size of the records before compression, divided by their size after it
@@ -102,7 +102,8 @@ const COLUMNS: &[Column] = &[
 
 impl Plan {
     pub(super) fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let brokers = self.brokers.unwrap_or(self.replicas);
+        let fewest_brokers = self.replicas.max(self.traffic.zones.unwrap_or(1));
+        let brokers = self.brokers.unwrap_or(fewest_brokers);
         if brokers < self.replicas {
             let what = format!(
                 "{} replicas do not fit on {}",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use client::admin::Admin;
-use client::health::Problem;
+use client::health::{Problem, ProblemKind};
 use client::untrusted::{printable, shell_word};
 use client::wording::shortened;
 
@@ -23,7 +23,7 @@ pub(super) async fn run(
     let collected = PipelineReports::ask(admin, brokers).await.with_unreachable(&snapshot);
     let plan = match collected.facts.plan_dismissal(wanted) {
         Ok(plan) => plan,
-        Err(unknown) => return Err(no_such_warning(unknown, &collected)),
+        Err(unknown) => return Err(nothing_to_dismiss(unknown, &collected)),
     };
     admin.dismiss(&plan).await?;
     for problem in &plan.problems {
@@ -32,16 +32,45 @@ pub(super) async fn run(
     Ok(())
 }
 
-fn no_such_warning(unknown: &str, collected: &PipelineReports) -> Failure {
-    let failure = Failure::missing(format!("there is no warning {unknown} to dismiss"));
+/// Explains why `wanted` selects no warning that can be dismissed.
+fn nothing_to_dismiss(wanted: &str, collected: &PipelineReports) -> Failure {
+    let kind = wanted.split_once(':').map_or(wanted, |(kind, _)| kind);
+    let kinds = ProblemKind::ALL.map(ProblemKind::name);
+    if !kinds.contains(&kind) {
+        return Failure::usage(format!("there is no kind of finding \"{kind}\""))
+            .advise("use KIND:NAME or KIND, such as silent_topic:logs")
+            .suggest(kind, kinds.into_iter());
+    }
+
+    let problems = collected.facts.problems();
+    let selected = Vec::from_iter(problems.iter().filter(|problem| problem.is_selected_by(wanted)));
+    if selected.iter().any(|problem| !problem.is_dismissed()) {
+        return Failure::usage(format!("{wanted} cannot be dismissed")).because(
+            "errors, notes, and warnings about limits, slow commits or groups that fall behind \
+            stay until their cause ends",
+        );
+    }
+    if !selected.is_empty() {
+        return Failure::existing(format!("{wanted} is already dismissed"));
+    }
+
+    let failure = Failure::missing(format!("there is no warning {wanted} to dismiss"));
     if collected.lacks_report() {
         return failure.because("not all brokers report their pipelines").advise(SEE_HEALTH);
     }
-    let problems = collected.facts.problems();
-    let ids = BTreeSet::from_iter(problems.iter().filter_map(Problem::dismissal_id));
+    let of_kind = problems.iter().filter(|problem| problem.kind.name() == kind);
+    let mut ids = dismissal_ids(of_kind);
     if ids.is_empty() {
-        return failure.because("none of the current findings can be dismissed");
+        ids = shortened(dismissal_ids(problems.iter()));
     }
-    let ids = shortened(ids.iter().map(|id| shell_word(&printable(id))).collect());
+    if ids.is_empty() {
+        return failure.because("none of the findings that you may see can be dismissed");
+    }
     failure.advise(format!("these can be dismissed: {}", ids.join(", ")))
+}
+
+/// Returns the ids of the problems that can be dismissed, sorted, and quoted for a shell.
+fn dismissal_ids<'a>(problems: impl Iterator<Item = &'a Problem>) -> Vec<String> {
+    let ids = BTreeSet::from_iter(problems.filter_map(Problem::dismissal_id));
+    ids.iter().map(|id| shell_word(&printable(id))).collect()
 }

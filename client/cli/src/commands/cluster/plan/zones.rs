@@ -2,8 +2,9 @@
 //! assumed to be spread evenly over the zones.
 
 use clap::{Args, value_parser};
+use client::quantity::scaled;
 
-use super::{Amount, MONTH_SECONDS, Plan, SizingSteps, TB, Unit, positive};
+use super::{Amount, MONTH_SECONDS, Plan, SizingSteps, TB, Unit};
 use crate::output::counted;
 
 /// The arguments for availability zones.
@@ -13,7 +14,7 @@ pub(super) struct ZoneArgs {
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
     pub(super) zones: Option<u16>,
     /// Assumed price of a TB that travels from one zone to another
-    #[arg(long, value_name = "DOLLARS", default_value = "20", value_parser = positive, requires = "zones")]
+    #[arg(long, value_name = "DOLLARS", default_value = "20", value_parser = non_negative, requires = "zones")]
     zone_price: f64,
 }
 
@@ -83,4 +84,10 @@ impl Plan {
             );
         }
     }
+}
+
+/// Accepts 0, because some clouds do not charge for this traffic.
+fn non_negative(text: &str) -> Result<f64, String> {
+    let number = scaled(text).filter(|number| number.is_finite());
+    number.ok_or_else(|| "it must be a number of at least 0, such as 20".into())
 }
