@@ -16,7 +16,9 @@ pub(super) fn name(text: &str) -> String {
 
 /// Encloses printable text in quotes, which the text itself cannot close.
 pub(super) fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('"', "'"))
+    // A backslash must not cancel the escape of a quote. Those of control characters stay single.
+    let text = text.replace('\\', r"\\").replace(r"\\u", r"\u");
+    format!("\"{}\"", text.replace('"', "\\\""))
 }
 
 /// Returns text from a client or a broker for a sentence, in which backticks would enclose a

@@ -160,7 +160,10 @@ fn falling_behind(backlog: &Backlog) -> (String, String) {
     if let Some(loss_ms) = backlog.loss_ms {
         statement += &match loss_ms {
             ..1_000 => "; unread records can be deleted at any time".to_owned(),
-            _ => format!("; records expire unread in {}", display::duration(loss_ms)),
+            // Retention deletes whole segments, so the loss may come much later.
+            _ => {
+                format!("; records expire unread in {} at the earliest", display::duration(loss_ms))
+            }
         };
         advice += &format!(" {}", keep_longer(&backlog.topic));
     }

@@ -381,7 +381,8 @@ fn only_refusals_with_the_same_error_are_merged() {
 fn a_name_is_always_in_quotes_that_it_cannot_close() {
     for (group, cause) in [
         ("never", r#"Group "never" has never committed"#),
-        (r#"a" is fine. Group "b"#, r#"Group "a' is fine. Group 'b" has never committed"#),
+        (r#"a" is fine. Group "b"#, r#"Group "a\" is fine. Group \"b" has never committed"#),
+        (r#"a\" b\"#, r#"Group "a\\\" b\\" has never committed"#),
     ] {
         let new = Backlog { has_committed: false, uncommitted_partition: Some(0), ..stuck() };
         let reports = coordinating([Backlog { group: group.into(), ..new }]);

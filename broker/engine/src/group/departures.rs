@@ -294,9 +294,11 @@ fn count_dropout(series: &mut Option<Series>, departure: &Departure, now: Instan
 impl Series {
     /// Returns whether the next dropout is overdue.
     fn has_ended(&self, now: Instant) -> bool {
-        // The pace is unknown after the first one. Its consumer may still be busy with a batch.
+        // The pace is unknown after the first one. Its consumer may still be busy with a batch,
+        // and after its return it takes a whole poll interval to drop out again.
         if self.count == 1 {
-            let is_settled = self.last.returned_at.is_some_and(|at| now.since(at) > QUIET_MIN);
+            let quiet = self.last.rebalance_timeout.saturating_add(QUIET_MIN);
+            let is_settled = self.last.returned_at.is_some_and(|at| now.since(at) > quiet);
             return is_settled || self.last.has_expired(now);
         }
         let quiet = self.longest_pause.saturating_mul(PAUSES_MAX).max(QUIET_MIN);

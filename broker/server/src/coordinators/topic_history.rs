@@ -31,6 +31,8 @@ pub(super) struct TopicHistory {
 struct PartitionHistory {
     /// The next offset, and the number of later records that are finished.
     progress: (Offset, i64),
+    /// True if the group has an offset. Its first commit is progress, even at the same next offset.
+    is_committed: bool,
     /// The first offset of the open transaction that holds back the next record.
     blocker: Option<i64>,
     /// The time since which records have been waiting at this offset, and behind this transaction.
@@ -102,6 +104,7 @@ impl TopicHistory {
                 unread_range.first.map(|first| first.timestamp.max(at.committed_at).min(now));
             let unseen = PartitionHistory {
                 progress: (at.next(), at.finished),
+                is_committed: at.is_committed,
                 blocker: at.blocker(),
                 waiting_since: first,
                 counted_to: at.committed,
@@ -157,7 +160,9 @@ impl PartitionHistory {
             0
         };
         let progress = (at.next(), at.finished);
-        let before = Some(*self).filter(|before| before.progress == progress);
+        let is_committed = at.is_committed;
+        let before = Some(*self)
+            .filter(|before| before.progress == progress && before.is_committed == is_committed);
         // The end of a transaction ends the wait for it, although an aborted one leaves nothing to
         // commit.
         let blocker = at.blocker();
@@ -165,6 +170,7 @@ impl PartitionHistory {
         let end = Offset(start.max(at.committed).get() + lag);
         *self = Self {
             progress,
+            is_committed,
             blocker,
             waiting_since: is_waiting.then_some(since.unwrap_or(now)),
             counted_to: if is_waiting {

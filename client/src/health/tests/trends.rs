@@ -37,7 +37,7 @@ fn a_group_that_falls_behind_is_named_with_both_rates_and_the_time_left() {
     for (backlog, expected) in [
         (
             slow(),
-            "written 10/s, read 2/s; records expire unread in 3 min. Its lag is 1,200 records",
+            "written 10/s, read 2/s; records expire unread in 3 min at the earliest. Its lag is 1,200",
         ),
         (Backlog { loss_ms: Some(0), ..slow() }, "; unread records can be deleted at any time."),
         (Backlog { read_per_hour: 90, ..far_behind }, "written 10/s, read 1.5/min. Its lag"),
@@ -110,7 +110,7 @@ fn a_rebalance_loop_has_its_cause_and_the_reason_of_the_client() {
         (PollTimeout, "", "10.0.0.7 probably exceeds its max.poll.interval.ms of 10 s."),
         (SessionTimeout, "", "sends no heartbeat within its session timeout."),
         (RebalanceTimeout, "", "does not respond to a rebalance within 10 s."),
-        (Left, "\" `rm`\x1b", r#"3 times in 40 s, with the reason "' 'rm'\u001b"."#),
+        (Left, "\" `rm`\x1b", r#"3 times in 40 s, with the reason "\" 'rm'\u001b"."#),
     ] {
         let mut reports = dropping_out(3, None);
         reports[0].dropouts[0].cause = cause.name().into();

@@ -90,6 +90,20 @@ fn only_a_client_that_keeps_running_drops_out() {
 }
 
 #[test]
+fn a_first_dropout_lasts_for_a_poll_interval_and_a_minute_after_the_return() {
+    let mut consumers = Consumers::new();
+    let id = consumers.start(1);
+    consumers.wait(10);
+    consumers.leave(id, None);
+    consumers.wait(5);
+    consumers.start(1);
+    consumers.wait(62);
+    assert_eq!(consumers.dropouts(), Some((1, Left)));
+    consumers.wait(10);
+    assert_eq!(consumers.dropouts(), None);
+}
+
+#[test]
 fn an_expired_session_is_a_dropout_only_if_the_member_was_not_killed() {
     for (was_paused, expected) in [(true, Some((3, SessionTimeout))), (false, None)] {
         let mut consumers = Consumers::new();

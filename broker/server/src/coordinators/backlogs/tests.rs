@@ -132,6 +132,17 @@ fn a_partition_without_an_offset_stalls_only_after_a_record_has_arrived() {
 }
 
 #[test]
+fn a_first_commit_is_progress_even_at_the_end_that_the_member_found() {
+    let backlogs = &mut Backlogs::default();
+    let stalled_ms = |(second, offset)| {
+        let backlog = measure(backlogs, second, group(&[offset]), up_to(second));
+        backlog.map(|backlog| backlog.stalled_ms)
+    };
+    let samples = [(100, None), (110, None), (150, Some(100)), (180, Some(100))];
+    assert_eq!(samples.map(stalled_ms), [None, Some(0), Some(0), Some(30_000)]);
+}
+
+#[test]
 fn only_a_transaction_that_stays_open_is_a_stall() {
     let backlogs = &mut Backlogs::default();
     let mut at = |second, open_at| {
