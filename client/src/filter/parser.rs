@@ -343,7 +343,8 @@ impl Parser<'_> {
     /// Consumes one of these words, in any case.
     fn take_keyword(&mut self, spellings: &[&str]) -> bool {
         let rest = self.rest.trim_start();
-        let length = rest.find(|c: char| c.is_whitespace() || c == '(').unwrap_or(rest.len());
+        let is_end = |c: char| c.is_whitespace() || c == '(' || c == ')';
+        let length = rest.find(is_end).unwrap_or(rest.len());
         let is_next = spellings.iter().any(|word| word.eq_ignore_ascii_case(&rest[..length]));
         if is_next {
             self.rest = &rest[length..];
