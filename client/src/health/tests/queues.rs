@@ -56,7 +56,10 @@ fn failed_jobs_have_their_commonest_cause_and_a_way_back() {
 #[test]
 fn a_missing_dead_letter_topic_has_the_command_that_creates_it() {
     for (reason, expected) in [
-        ("topic dlq.jobs does not exist", "Run `sapwood topic create dlq.jobs -c "),
+        (
+            "topic dlq.jobs does not exist",
+            "Run `sapwood topic create dlq.jobs -c errors.deadletterqueue.group.enable=true`",
+        ),
         ("the disk is full", "Remove that cause;"),
     ] {
         let failure = DeadLetterFailure {
