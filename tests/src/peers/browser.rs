@@ -47,6 +47,8 @@ pub fn browser_script(script: &str) -> Result<Command> {
     node.arg(commands::sources("node").join(script))
         .env("NODE_PATH", commands::node_modules("playwright", &SCRIPTS)?.join("node_modules"))
         .env("LD_LIBRARY_PATH", search)
+        // Pages show times in the zone of the browser.
+        .env("TZ", "UTC")
         .env("CHROMIUM", root.path("usr/lib/chromium/chromium"));
     Ok(node)
 }
