@@ -46,6 +46,7 @@
 pub mod address;
 pub mod admin;
 mod advice;
+pub mod bulk;
 pub mod cluster;
 pub mod connection;
 pub mod consumer;

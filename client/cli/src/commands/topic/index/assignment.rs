@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::bulk::{Batch, Rejection};
 use client::consumer::{Consumer, Record};
 use client::error::Error;
 use client::offsets::{Committed, CommittedOffset};
@@ -16,8 +17,8 @@ use protocol::ids::{Offset, TopicPartition};
 use tokio::task::{self, JoinError, JoinSet};
 use tokio::time::timeout;
 
-use super::batch::{Batch, Rejection};
 use super::writer::{Writer, describe};
+use crate::clock;
 use crate::failure::Failure;
 use crate::terminal::print_error;
 
@@ -52,7 +53,7 @@ impl Assignment {
     /// Returns the batch for the records of a poll.
     pub(super) fn open_batch(&mut self) -> &mut Batch {
         assert!(self.in_flight.len() < BATCHES_MAX, "all partitions should be paused");
-        self.open.get_or_insert_with(Batch::new)
+        self.open.get_or_insert_with(|| Batch::new(clock::now()))
     }
 
     /// Records where a partition begins, given the first of its records in a poll. A group that

@@ -1,14 +1,13 @@
 //! Dead letters: the records that the engine has rejected, in a topic of their own.
 
 use client::admin::Admin;
+use client::bulk::{Encoder, ORIGIN_HEADER, Rejection};
 use client::error::Error;
 use client::producer::{Acks, Compression, Producer, ProducerOptions, Record};
 use client::untrusted::command_line;
 use protocol::acl::Operation;
 use protocol::ids::TopicName;
 
-use super::batch::Rejection;
-use super::document::{Encoder, ORIGIN_HEADER};
 use crate::commands::topic::facts::TopicConfigs;
 use crate::commands::topic::require;
 use crate::failure::{Exit, Failure};

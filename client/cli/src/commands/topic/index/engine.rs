@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use client::bulk::{ItemResult, RESPONSE_FIELDS, parse_error, parse_items};
 use client::url::{exchange_within, http_client, is_loopback, plain_client};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -12,7 +13,6 @@ use reqwest::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap};
 use reqwest::{Client, StatusCode, Url};
 
 use super::config::EngineConfig;
-use super::response::{self, ItemResult};
 use crate::failure::{Exit, Failure};
 use crate::terminal::print_note;
 
@@ -160,7 +160,7 @@ impl Engine {
         let index = self.current.load(Ordering::Relaxed);
         let address = &self.addresses[index];
         let mut url = below(address, &["_bulk"]);
-        url.query_pairs_mut().append_pair("filter_path", response::FIELDS);
+        url.query_pairs_mut().append_pair("filter_path", RESPONSE_FIELDS);
         if let Some(pipeline) = &self.pipeline {
             url.query_pairs_mut().append_pair("pipeline", pipeline);
         }
@@ -172,7 +172,7 @@ impl Engine {
         };
 
         let results = match exchange_within(request, BULK_TIMEOUT, RESPONSE_BYTES_MAX).await {
-            Ok((StatusCode::OK, body)) => response::parse_items(&body, count),
+            Ok((StatusCode::OK, body)) => parse_items(&body, count),
             Ok((StatusCode::PAYLOAD_TOO_LARGE, _)) => return Err(BulkError::TooLarge),
             Ok((status, body)) => Err(describe(status, &body)),
             Err(error) => Err(error.to_string()),
@@ -217,7 +217,7 @@ fn below(address: &Url, segments: &[&str]) -> Url {
 }
 
 fn describe(status: StatusCode, body: &[u8]) -> String {
-    match response::parse_error(body) {
+    match parse_error(body) {
         Some(error) => format!("HTTP {status}, {error}"),
         None if status.is_redirection() => format!("HTTP {status}, and redirects are not followed"),
         None => format!("HTTP {status}"),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use client::bulk::Batch;
 use client::cluster::Cluster;
 use client::consumer::{Consumer, ConsumerOptions, RebalanceListener, Record};
 use client::error::Kind;
@@ -12,7 +13,6 @@ use schemas::{Decoder, Part};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::assignment::Assignment;
-use super::batch::Batch;
 use super::status::StatusLine;
 use super::writer::Writer;
 use crate::Signals;

@@ -10,13 +10,10 @@
 //! (docs/decisions/indexer.md).
 
 mod assignment;
-mod batch;
 mod config;
 mod dead_letters;
-mod document;
 mod engine;
 mod indexer;
-mod response;
 mod status;
 mod writer;
 
@@ -26,6 +23,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::admin::Admin;
+use client::bulk::Encoder;
 use client::cluster::ClusterView;
 use client::consumer::{Assignor, ConsumerOptions, Isolation};
 use client::error::Error;
@@ -46,7 +44,6 @@ use crate::filter::FilterArgs;
 use crate::terminal::print_note;
 use config::EngineConfig;
 use dead_letters::DeadLetters;
-use document::Encoder;
 use engine::Engine;
 use indexer::Indexer;
 use status::Reporter;

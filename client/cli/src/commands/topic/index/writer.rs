@@ -5,16 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use client::bulk::{Batch, Document, Encoder, ItemResult, Rejection};
 use client::consumer::Record;
 use client::retry::Backoff;
 use client::untrusted::printable;
 use client::wording::counted;
 
-use super::batch::{Batch, Document, Rejection};
 use super::dead_letters::DeadLetters;
-use super::document::Encoder;
 use super::engine::{BulkError, Engine};
-use super::response::ItemResult;
 use super::status::Reporter;
 use crate::denials;
 

@@ -9,29 +9,28 @@ use std::fmt;
 use std::io::Write;
 use std::str::FromStr;
 
-use client::cluster::ClusterView;
-use client::consumer::Record;
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 
-use crate::clock;
+use crate::cluster::ClusterView;
+use crate::consumer::Record;
 
 /// The header in which a dead letter keeps the [`Origin`] of its record.
-pub(super) const ORIGIN_HEADER: &str = "__dlq.errors.origin";
+pub const ORIGIN_HEADER: &str = "__dlq.errors.origin";
 
 /// The reason why writing to a `Vec` is not checked.
 const INFALLIBLE: &str = "a vector accepts every write";
 
 /// Turns the records of some topics into documents.
 #[derive(Debug)]
-pub(super) struct Encoder {
+pub struct Encoder {
     topics: BTreeMap<TopicName, TopicEncoder>,
 }
 
 /// Turns the records of one topic into documents.
 #[derive(Debug)]
-pub(super) struct TopicEncoder {
+pub struct TopicEncoder {
     /// The topic's id when the command started; zero before Kafka 2.8.
     id: TopicId,
     /// The text that identifies the topic in the ids of documents.
@@ -42,7 +41,7 @@ pub(super) struct TopicEncoder {
 
 /// The place where a record was first written, and its timestamp there.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Origin<'a> {
+pub struct Origin<'a> {
     topic_label: &'a str,
     partition: PartitionIndex,
     offset: Offset,
@@ -58,7 +57,7 @@ struct Event {
 
 impl Encoder {
     /// `index` is the name of the index, in which `{topic}` stands for a topic's name.
-    pub(super) fn new(index: &str, topics: &[TopicName], view: &ClusterView) -> Self {
+    pub fn new(index: &str, topics: &[TopicName], view: &ClusterView) -> Self {
         let mut encoders = BTreeMap::new();
         for topic in topics {
             encoders.insert(topic.clone(), TopicEncoder::new(index, topic, view.topic_id(topic)));
@@ -67,17 +66,17 @@ impl Encoder {
     }
 
     /// Returns the encoder of a topic, which must be one of those given to [`Encoder::new`].
-    pub(super) fn topic(&self, topic: &TopicName) -> &TopicEncoder {
+    pub fn topic(&self, topic: &TopicName) -> &TopicEncoder {
         &self.topics[topic]
     }
 
     /// Returns whether a topic is one of those given to [`Encoder::new`].
-    pub(super) fn has_topic(&self, topic: &TopicName) -> bool {
+    pub fn has_topic(&self, topic: &TopicName) -> bool {
         self.topics.contains_key(topic)
     }
 
     /// Returns a topic that has been deleted and created again since the command started.
-    pub(super) fn recreated_topic(&self, view: &ClusterView) -> Option<&TopicName> {
+    pub fn recreated_topic(&self, view: &ClusterView) -> Option<&TopicName> {
         for (topic, encoder) in &self.topics {
             let id = view.topic_id(topic);
             if id != encoder.id && id != TopicId::ZERO && encoder.id != TopicId::ZERO {
@@ -98,7 +97,7 @@ impl TopicEncoder {
 
     /// Returns the origin of a record. A dead letter keeps that of its record, so that two dead
     /// letters of one record become one document.
-    pub(super) fn origin<'a>(&'a self, record: &'a Record) -> Origin<'a> {
+    pub fn origin<'a>(&'a self, record: &'a Record) -> Origin<'a> {
         let header = record.headers.iter().rfind(|header| header.key == ORIGIN_HEADER);
         let kept = header.and_then(|header| Origin::parse(header.value.as_deref()?));
         kept.unwrap_or(Origin {
@@ -110,7 +109,7 @@ impl TopicEncoder {
     }
 
     /// Appends the two lines for a record whose value, after any decoding, is `text`.
-    pub(super) fn encode(&self, record: &Record, text: &str, body: &mut Vec<u8>) {
+    pub(super) fn encode(&self, record: &Record, text: &str, now: TimestampMs, body: &mut Vec<u8>) {
         let Origin { topic_label, partition, offset, timestamp } = self.origin(record);
         // A restore or an unclean election reuses offsets. With the checksum, a new record does not
         // pass as a duplicate of the lost one.
@@ -124,7 +123,9 @@ impl TopicEncoder {
             .expect(INFALLIBLE);
 
         let start = body.len();
-        write_source(text, timestamp, body);
+        // Records of the oldest format have the timestamp -1, and a producer can send any number.
+        let is_valid = (0..=jiff::Timestamp::MAX.as_millisecond()).contains(&timestamp.get());
+        write_source(text, if is_valid { timestamp } else { now }, body);
         // Valid JSON has line feeds only between its tokens, where a space means the same.
         let source = &mut body[start..];
         if memchr::memchr(b'\n', source).is_some() {
@@ -197,11 +198,7 @@ fn write_source(text: &str, timestamp: TimestampMs, body: &mut Vec<u8>) {
 
 /// Appends the opening brace and the field `@timestamp`.
 fn write_opening(timestamp: TimestampMs, body: &mut Vec<u8>) {
-    // Records of the oldest format have the timestamp -1, and a producer can send any number.
-    let time = match jiff::Timestamp::from_millisecond(timestamp.get()) {
-        Ok(time) if timestamp.get() >= 0 => time,
-        _ => jiff::Timestamp::from_millisecond(clock::now().get()).unwrap_or_default(),
-    };
+    let time = jiff::Timestamp::from_millisecond(timestamp.get()).unwrap_or_default();
     write!(body, r#"{{"@timestamp":"{time:.3}""#).expect(INFALLIBLE);
 }
 
@@ -237,7 +234,7 @@ mod tests {
         let encoder = TopicEncoder::new("i-{topic}", &record.partition.topic, TopicId::ZERO);
         let text = str::from_utf8(record.value.as_deref().unwrap_or_default()).expect("text");
         let mut body = Vec::new();
-        encoder.encode(record, text, &mut body);
+        encoder.encode(record, text, TimestampMs(0), &mut body);
         let body = String::from_utf8(body).expect("text");
         let lines: Vec<&str> = body.split('\n').collect();
         let [action, source, ""] = lines[..] else { panic!("not two lines: {body:?}") };

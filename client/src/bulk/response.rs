@@ -7,7 +7,7 @@
 use serde::Deserialize;
 
 /// The `filter_path` that reduces a response to the fields below.
-pub(super) const FIELDS: &str = "items.*.status,items.*.error.type,items.*.error.reason,\
+pub const RESPONSE_FIELDS: &str = "items.*.status,items.*.error.type,items.*.error.reason,\
     items.*.error.caused_by.reason,error.type,error.reason";
 
 /// The errors that the content of a document causes.
@@ -38,7 +38,7 @@ const REASON_CHARS_MAX: usize = 500;
 
 /// The result for one document.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum ItemResult {
+pub enum ItemResult {
     /// The engine has stored it, now or earlier, or its pipeline has dropped it on purpose.
     Stored,
     /// Its content is the cause of this error.
@@ -81,7 +81,7 @@ struct EngineError {
 /// Returns the result of each of the `count` documents of a request, in their order.
 ///
 /// Fails unless the body accounts for all of them. A proxy may answer 200 with a page of its own.
-pub(super) fn parse_items(body: &[u8], count: usize) -> Result<Vec<ItemResult>, String> {
+pub fn parse_items(body: &[u8], count: usize) -> Result<Vec<ItemResult>, String> {
     let response: BulkResponse = serde_json::from_slice(body)
         .map_err(|error| format!("the response is not that of a bulk request: {error}"))?;
     if response.items.len() != count {
@@ -94,7 +94,7 @@ pub(super) fn parse_items(body: &[u8], count: usize) -> Result<Vec<ItemResult>, 
 }
 
 /// Describes the error in the body of a failed request, if the engine has written it.
-pub(super) fn parse_error(body: &[u8]) -> Option<String> {
+pub fn parse_error(body: &[u8]) -> Option<String> {
     let response: ErrorResponse = serde_json::from_slice(body).ok()?;
     Some(response.error.describe())
 }
