@@ -109,11 +109,12 @@ fn problems(facts: &PipelineFacts, page: &mut Page) {
         let found = Vec::from_iter(
             problems.iter().filter(|problem| problem.kind == kind && problem.needs_attention()),
         );
-        if found.is_empty() {
-            page.sample(&PIPELINE_PROBLEMS, &[kind.name(), "", ""], 0.0);
-        }
         for (severity, label) in [(Severity::Error, "error"), (Severity::Warning, "warning")] {
             let mut alike = found.iter().filter(|problem| problem.finding.severity == severity);
+            // With a zero, a selector that finds no series is known to be wrong.
+            if alike.clone().next().is_none() {
+                page.sample(&PIPELINE_PROBLEMS, &[kind.name(), label, ""], 0.0);
+            }
             for problem in alike.by_ref().take(SUBJECTS_MAX) {
                 page.sample(&PIPELINE_PROBLEMS, &[kind.name(), label, &problem.subject], 1.0);
             }

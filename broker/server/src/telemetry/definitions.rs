@@ -406,7 +406,7 @@ observed! {
     GROUP_IDLE: Gauge ["group"] = "sapwood_group_idle_seconds";
     /// The problems that the health report finds in pipelines, without its notices. The severity is
     /// `warning` or `error`. The subject is a client, a topic or a group, and `(others)` beyond the
-    /// first hundred of a kind and severity. Both are empty for a kind without problems. Only the
+    /// first hundred of a kind and severity. It is empty, with a zero, if none exists. Only the
     /// live broker with the lowest id reports this metric.
     PIPELINE_PROBLEMS: Gauge ["kind", "severity", "subject"] = "sapwood_pipeline_problems";
     /// The problems in pipelines that an operator has dismissed. The same broker reports this
