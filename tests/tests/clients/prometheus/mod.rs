@@ -199,8 +199,11 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
         })
         .collect();
     assert_eq!(empty, Vec::<&String>::new(), "of {} expressions, these have no data", all.len());
-    let firing = prometheus.query("ALERTS{alertstate=\"firing\"}").expect("alerts");
-    assert_eq!(firing, Vec::<Value>::new(), "no alert may fire");
+    // The fixture's group has lost records to retention, which is worth an alert.
+    let loss = r#"ALERTS{alertname="SapwoodUnreadRecordsDeleted",subject="readers"}"#;
+    let others = format!(r#"ALERTS{{alertstate="firing"}} unless {loss}"#);
+    let firing = prometheus.query(&others).expect("alerts");
+    assert_eq!(firing, Vec::<Value>::new(), "no other alert may fire");
 }
 
 /// The names under which Prometheus stores a metric.
