@@ -9,12 +9,12 @@ use tokio::time::Instant;
 use super::document::{TopicEncoder, as_text};
 use crate::consumer::Record;
 
-/// The size at which a batch is full. The last poll may exceed it, and usually still fits into the
-/// same request.
-const FULL_BYTES: usize = 4 << 20;
+/// The size at which a batch is full; the last poll may exceed it. With its records and the
+/// response, a batch needs about four times as much memory.
+const FULL_BYTES: usize = 2 << 20;
 /// The number of records at which a batch is full. It limits the memory of tiny records, and the
 /// size of the response.
-const FULL_RECORDS: usize = 10_000;
+const FULL_RECORDS: usize = 5_000;
 
 /// The records of consecutive polls.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ impl Batch {
     pub fn new(wall_time: TimestampMs) -> Self {
         Self {
             // Growing would copy the lines several times. Pages that stay unused cost no memory.
-            body: Vec::with_capacity(FULL_BYTES + FULL_BYTES / 4),
+            body: Vec::with_capacity(FULL_BYTES + FULL_BYTES / 2),
             documents: Vec::new(),
             rejections: Vec::new(),
             partitions: BTreeSet::new(),

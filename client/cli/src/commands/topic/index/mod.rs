@@ -51,7 +51,7 @@ use writer::Writer;
 
 /// The size of the responses to one fetch from every broker. The records of paused partitions keep
 /// their whole response in memory.
-const FETCH_BYTES: usize = 4 << 20;
+const FETCH_BYTES: usize = 2 << 20;
 /// The smallest limit for the response of one broker.
 const FETCH_BYTES_MIN: usize = 1 << 20;
 /// The time for which a fetch of idle partitions can delay the next one of a resumed partition.
