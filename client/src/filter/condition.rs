@@ -148,7 +148,7 @@ impl Test {
                     scope.prepare(text, buffer);
                     operands.iter().any(|operand| operand.matches(buffer, number))
                 };
-                // The `\n` in `C:\new` is no line break, so both readings count.
+                // The `\n` in `C:\new` is not a line break, so try both readings.
                 matches(text)
                     || scope.with_blank_escapes(text).is_some_and(|text| matches(text.as_bytes()))
             }

@@ -178,7 +178,7 @@ impl Parser<'_> {
         is_keyword
     }
 
-    /// Consumes nothing and returns `None` if the next word is no name of a field.
+    /// Consumes nothing and returns `None` if the next word is not a field name.
     fn take_name_and_operator(&mut self) -> Result<Option<(String, &'static str)>, String> {
         let mut after = *self;
         let prefix = if after.take(HEADER) { HEADER } else { "" };
@@ -186,7 +186,7 @@ impl Parser<'_> {
         let rest = after.rest.trim_start();
         if let Some(foreign) = FOREIGN_OPERATORS.iter().find(|foreign| rest.starts_with(**foreign))
         {
-            return Err(format!("{foreign} is no operator; use one of = != : ~ !~ > >= < <="));
+            return Err(format!("{foreign} is not supported; use one of = != : ~ !~ > >= < <="));
         }
         let Some(operator) = OPERATORS.into_iter().find(|operator| rest.starts_with(operator))
         else {

@@ -44,7 +44,7 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// Includes the deleted records, because deleting them is no progress.
+    /// Includes the deleted records, because a deletion does not count as progress.
     fn unread(&self) -> i64 {
         self.lag + self.deleted
     }
@@ -153,8 +153,8 @@ impl LagWindow {
         backlog.is_growing = written > read && self.is_growing();
         let Some(expires_ms) = backlog.expires_ms else { return };
 
-        // A record outlives `retention.ms` until its whole segment expires, but nobody should count
-        // on that.
+        // A record outlives `retention.ms` until its whole segment expires, but that extra time is
+        // not guaranteed.
         let until_too_old_ms = retention_ms.map_or(i64::MAX, |ms| ms.saturating_sub(age_ms).max(0));
         let margin_ms = expires_ms.min(until_too_old_ms) as f64;
         if backlog.is_growing {

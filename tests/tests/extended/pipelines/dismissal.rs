@@ -82,7 +82,7 @@ fn a_dismissal_needs_a_permission_holds_for_everyone_and_survives_a_restart() {
 
     pipeline.0.restart().expect("the broker restarts");
     await_finding(&address(&pipeline), DISMISSED);
-    assert!(!ops.get("/brokers").body.contains("has stopped"), "there is no banner");
+    assert!(!ops.get("/brokers").body.contains("has stopped"), "the banner is gone");
 
     pipeline.run("cluster config unset health.dismissed.findings");
     ops.sees("/", "has stopped: it has no members");

@@ -24,8 +24,8 @@ pub(super) struct DeadLetters {
 }
 
 impl DeadLetters {
-    /// Fails if the topic does not exist. One that the broker created on first use would have a
-    /// retention and a replication factor that nobody has chosen.
+    /// Fails if the topic does not exist. One that the broker created on first use would have the
+    /// default retention and replication factor.
     pub(super) async fn open(
         admin: &Admin,
         topic: TopicName,
