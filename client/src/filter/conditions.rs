@@ -154,7 +154,7 @@ impl fmt::Display for Expression {
 
 fn write_enclosed(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     // A last word such as `main(` would take the closing parenthesis for its own.
-    let is_open = text.matches('(').count() > text.matches(')').count();
+    let is_open = text.split_whitespace().next_back().is_some_and(|word| word.contains('('));
     write!(f, "({text}{})", if is_open { " " } else { "" })
 }
 

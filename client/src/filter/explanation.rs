@@ -85,12 +85,20 @@ impl Explanation {
         if self.searched > 0 {
             return self.failed_clause(filter);
         }
-        let range = match (filter.times.from, filter.times.to) {
+        let mut range = match (filter.times.from, filter.times.to) {
             (Some(from), Some(to)) => format!("from {} until {}", show(from), show(to)),
             (Some(from), None) => format!("since {}", show(from)),
             (None, Some(to)) => format!("before {}", show(to)),
             (None, None) => "to search".to_owned(),
         };
+        // The search may have left out the offsets that hold the time range.
+        if filter.times != TimeRange::default() {
+            let from = OffsetAt::Timestamp(filter.times.from.unwrap_or(TimestampMs(0)));
+            let times = timestamps(cluster, partitions, from).await.unwrap_or_default();
+            if times.into_iter().any(|time| filter.times.contains(time)) {
+                range += " at the searched offsets";
+            }
+        }
         let firsts = timestamps(cluster, partitions, OffsetAt::Timestamp(TimestampMs(0))).await;
         let newest = timestamps(cluster, partitions, OffsetAt::MaxTimestamp).await;
         let Some((firsts, newest)) = firsts.zip(newest) else {

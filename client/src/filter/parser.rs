@@ -122,21 +122,27 @@ impl Parser<'_> {
             return Err(format!("it has more than {CONDITIONS_MAX} words and conditions; {QUOTE}"));
         }
         let start = self.rest;
+        let begins_with_not = self.is_at_keyword(&["not"]);
         if let Some((name, operator)) = self.take_name_and_operator()? {
             let (name, test) = self.test(name, operator)?;
-            let source = start[..start.len() - self.rest.len()].to_owned();
+            let mut source = start[..start.len() - self.rest.len()].to_owned();
+            // After `OR` or `NOT`, the name in `not :a` would be read as a negation.
+            if begins_with_not {
+                source.insert("not".len(), '"');
+                source.insert(0, '"');
+            }
             let is_negated = operator.starts_with('!');
             return Ok(Expression::Field(Condition { source, name, is_negated, test }));
         }
         let word = self.word(|_| false)?;
         let mut source = start[..start.len() - self.rest.len()].to_owned();
-        // Beside another condition, such a word would be read as a negation, an operator or the
-        // rest of a list.
+        // Beside another condition, such a word would be read as a negation, an operator, the rest
+        // of a list or the prefix of a name.
         let continues_previous = source.starts_with([':', ',']);
         if continues_previous && source.contains(['*', '"', '\\']) {
             return Err(format!("a word begins with {}; {QUOTE}", &source[..1]));
         }
-        if continues_previous || source.eq_ignore_ascii_case("not") {
+        if continues_previous || begins_with_not || source == HEADER {
             source = format!("\"{source}\"");
         }
         Ok(Expression::Text(Text::of_parts(&word.parts()?), source))
@@ -200,6 +206,10 @@ impl Parser<'_> {
         }
         if name.text.is_empty() {
             return Err(format!("{operator} lacks the name of a field; {QUOTE}"));
+        }
+        // Beside another condition, such a name would be read as the rest of a list.
+        if self.rest.starts_with(',') {
+            return Err(format!("separate conditions with spaces, and {QUOTE}"));
         }
         if name.parts()?.len() > 1 {
             return Err(
@@ -299,6 +309,10 @@ impl Parser<'_> {
             return Err("use double quotes instead of single ones".into());
         }
         let rest = self.rest.trim_start();
+        // Chat programs and word processors put these in place of straight quotes.
+        if rest.starts_with(['“', '”', '„', '‘']) {
+            return Err("use straight double quotes instead of curly ones".into());
+        }
         let mut length = 0;
         let mut open = 0_usize;
         for c in rest.chars() {

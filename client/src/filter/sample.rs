@@ -26,6 +26,8 @@ const SHOWN_MAX: usize = 8;
 pub(super) struct Sample {
     records: usize,
     bytes: usize,
+    /// True if a value is a JSON object, even if none of its names is kept.
+    has_json: bool,
     /// The paths of the fields, and the names of the headers with their prefix.
     names: BTreeSet<String>,
     /// Some values for each name in the conditions: one more than is shown, if there are that many.
@@ -51,6 +53,7 @@ impl Sample {
             self.add_name(&[HEADER.as_bytes(), &header.key[..]].concat());
         }
         if let Some(json) = Json::document(value) {
+            self.has_json |= json.is_object();
             json.for_each_field(&mut |path, value| {
                 if !value.is_object() {
                     self.add_name(path);
@@ -78,6 +81,7 @@ impl Sample {
         }
         self.records += other.records;
         self.bytes += other.bytes;
+        self.has_json |= other.has_json;
         for name in &other.names {
             self.add_name(name.as_bytes());
         }
@@ -118,6 +122,7 @@ impl Sample {
             Some(question) => format!("; {question}"),
             None if !others.is_empty() => format!(", but {}", some_of(&others, "and")),
             None if is_header => ", and no other header".to_owned(),
+            None if self.has_json => String::new(),
             None => ", and no JSON object at all; put a text in double quotes".to_owned(),
         };
         format!("{sample} has no field {shown_name:?}{advice}")

@@ -178,6 +178,20 @@ fn an_empty_result_names_the_condition_that_no_record_meets() {
 }
 
 #[test]
+fn an_explanation_denies_json_only_if_the_sample_has_none() {
+    let long_name = format!(r#"{{"{}":1}}"#, "x".repeat(100));
+    for (value, has_json) in [("text", false), (r#"{"a":{}}"#, true), (long_name.as_str(), true)] {
+        let parsed = filter("id=1");
+        let mut part = Explanation::default();
+        assert!(!part.matches(&parsed, &record(value.to_owned())));
+        let mut whole = Explanation::default();
+        whole.merge(&part);
+        let text = whole.failed_clause(&parsed);
+        assert_eq!(text.contains("no JSON object"), !has_json, "{value}: {text}");
+    }
+}
+
+#[test]
 fn an_explanation_stays_small_whatever_the_records_are() {
     let parsed = filter("id=none");
     let mut explanation = Explanation::default();
@@ -249,6 +263,9 @@ fn malformed_conditions_are_refused() {
         "a=1,b=2",
         "a=1&&b>2",
         "a='b'",
+        "a=“b”",
+        "“timed out”",
+        "(a=1),b=1",
         "a=",
         "a=1,",
         "a>1,2",
@@ -277,6 +294,18 @@ fn malformed_conditions_are_refused() {
         &"NOT ".repeat(100_000),
     ] {
         assert!(text.parse::<Conditions>().is_err(), "{text}");
+    }
+}
+
+#[test]
+fn printing_keeps_words_from_becoming_syntax() {
+    for (search, printed) in [
+        ("b or (not :a)", r#"(b OR "not" :a)"#),
+        (r#"-(")" a( )"#, r#"NOT (")" a( )"#),
+        ("(header:) a=1", r#""header:" a=1"#),
+    ] {
+        assert_eq!(filter(search).conditions.to_string(), printed);
+        assert_eq!(filter(printed).conditions.to_string(), printed);
     }
 }
 
