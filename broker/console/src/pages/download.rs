@@ -20,7 +20,7 @@ use futures::stream;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
-use super::ranges::{Extents, Narrowed};
+use super::ranges::{Extents, SearchedRanges};
 use super::record_query;
 use super::selection::Selection;
 use super::tail::credential_of;
@@ -75,7 +75,7 @@ pub(super) async fn stream(
         if extents.held_back(&cluster_query).await > 0 { "-until-open-transaction" } else { "" };
     let cluster_query = cluster_query.for_stream();
     let narrow = extents.narrow(&cluster_query, &context.allowance, &context.fields, &search);
-    let Narrowed { mut ranges, stops_early } = Box::pin(narrow).await?;
+    let SearchedRanges { mut ranges, stops_early } = Box::pin(narrow).await?;
     let late = if stops_early { "-may-lack-late-records" } else { "" };
     // A log is read fastest from its start, and the file can then be written to another topic in
     // the right order.

@@ -29,7 +29,7 @@ pub(super) struct Extents<'a> {
 
 /// The offsets that a search reads.
 #[derive(Debug)]
-pub(super) struct Narrowed {
+pub(super) struct SearchedRanges {
     pub(super) ranges: Vec<PartitionRange>,
     /// True if later offsets are left out because they are well past the time range.
     pub(super) stops_early: bool,
@@ -92,7 +92,7 @@ impl<'a> Extents<'a> {
         user: &Allowance,
         fields: &Fields,
         search: &Search,
-    ) -> Result<Narrowed, Error> {
+    ) -> Result<SearchedRanges, Error> {
         let remaining = fields.get("at");
         let mut ranges = match remaining {
             Some(remaining) => self.intersect(remaining),
@@ -103,7 +103,7 @@ impl<'a> Extents<'a> {
             ranges = halves.into_iter().map(|[_, rest]| rest).collect();
         }
         let Some(to) = search.filter.times.to else {
-            return Ok(Narrowed { ranges, stops_early: false });
+            return Ok(SearchedRanges { ranges, stops_early: false });
         };
         let stops_early = stop_past_range(cluster_query, user, &mut ranges, search).await;
         // Some records after the end of the time range are searched too, because they may be late.
@@ -111,7 +111,7 @@ impl<'a> Extents<'a> {
         if search.newest_first && remaining.is_none() {
             ranges = split(cluster_query, ranges, to).await.into_flattened();
         }
-        Ok(Narrowed { ranges, stops_early })
+        Ok(SearchedRanges { ranges, stops_early })
     }
 
     /// Returns the offsets from the starting offset on, without those that the live view shows.

@@ -12,7 +12,7 @@ use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError, with_notes};
-use super::ranges::{Extents, Narrowed, positions_text, remaining_text};
+use super::ranges::{Extents, SearchedRanges, positions_text, remaining_text};
 use super::record_query::{self, NO_COLUMNS, SAMPLE, SEARCH_FIELDS, repeat};
 use super::record_row::{data, head, more_headers, rows, value};
 use super::selection::{Selection, require_read};
@@ -115,7 +115,7 @@ impl<'a> Results<'a> {
         let held_back = extents.held_back(cluster_query).await;
         let has_all_leaders = !extents.has_gaps;
         let sampled = extents.ranges.iter().find(|range| range.count() > 0).cloned();
-        let Narrowed { ranges, stops_early } =
+        let SearchedRanges { ranges, stops_early } =
             extents.narrow(cluster_query, &context.allowance, fields, &search).await?;
         let mut found = search.run(cluster_query, &context.allowance, ranges).await;
         if found.lacks_headroom {

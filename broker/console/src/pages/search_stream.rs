@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use super::admission::refusal;
 use super::context::{PageContext, PageError};
-use super::ranges::{Extents, Narrowed, remaining_text};
+use super::ranges::{Extents, SearchedRanges, remaining_text};
 use super::record_row::rows;
 use super::selection::Selection;
 use super::tail::credential_of;
@@ -139,7 +139,7 @@ impl Stream {
         }
         let held_back = extents.held_back(&cluster_query).await;
         let cluster_query = cluster_query.for_stream();
-        let Narrowed { ranges, stops_early } =
+        let SearchedRanges { ranges, stops_early } =
             extents.narrow(&cluster_query, &context.allowance, fields, &search).await?;
         let cluster = sessions::for_searching(&context.broker, &context.user);
         let schemas = &cluster_query.schemas;
