@@ -32,14 +32,14 @@ pub struct SinkState {
     /// The head of each request so far, in lower case.
     pub heads: Vec<String>,
     /// The way in which it answers.
-    pub behavior: Behavior,
+    pub behavior: SinkBehavior,
     /// True if it accepts documents with a field `bad`, as after a repair of the mapping.
     pub is_repaired: bool,
 }
 
 /// The way in which a sink answers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Behavior {
+pub enum SinkBehavior {
     /// It stores documents.
     #[default]
     Normal,
@@ -147,8 +147,8 @@ impl SinkState {
         let target = head.split(' ').nth(1).unwrap_or_default().to_owned();
         self.heads.push(head);
         match self.behavior {
-            Behavior::Status(status) => return Some((status, "<html>".to_owned())),
-            Behavior::DropsAbove(limit) if lines.len() > limit => return None,
+            SinkBehavior::Status(status) => return Some((status, "<html>".to_owned())),
+            SinkBehavior::DropsAbove(limit) if lines.len() > limit => return None,
             _ if target == "/" => return Some((200, json!({"version": {}}).to_string())),
             _ if !target.starts_with("/_bulk") => return Some((404, "{}".to_owned())),
             _ => {}
@@ -159,12 +159,12 @@ impl SinkState {
             items.push(format!(r#"{{"create":{}}}"#, self.create(position, pair[0], pair[1])));
         }
         let body = format!(r#"{{"items":[{}]}}"#, items.join(","));
-        (self.behavior != Behavior::LosesResponses).then_some((200, body))
+        (self.behavior != SinkBehavior::LosesResponses).then_some((200, body))
     }
 
     /// Returns the result of one item.
     fn create(&mut self, position: usize, action: &str, source: &str) -> &'static str {
-        if matches!(self.behavior, Behavior::RefusesEvery(step) if (position + 1).is_multiple_of(step))
+        if matches!(self.behavior, SinkBehavior::RefusesEvery(step) if (position + 1).is_multiple_of(step))
         {
             return r#"{"status":429,"error":{"type":"cluster_block_exception","reason":"blocked"}}"#;
         }

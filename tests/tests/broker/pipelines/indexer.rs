@@ -3,7 +3,7 @@
 use client::producer::Record;
 use protocol::ids::TimestampMs;
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::bulk_sink::{Behavior, BulkSink};
+use sapwood_tests::bulk_sink::{BulkSink, SinkBehavior};
 use sapwood_tests::fixtures::indexing::{Indexing, await_output};
 use sapwood_tests::fixtures::registry;
 use sapwood_tests::process::{CmdOutput, free_port};
@@ -39,8 +39,10 @@ async fn records_of_open_and_aborted_transactions_are_not_indexed() {
     let producer =
         indexing.pipeline.client().leave_open("t", uncommitted).await.expect("a transaction");
     indexing.write(1..2, |_| false).await;
-    indexing.exits(0, "logs -e");
+    assert_has(&indexing.exits(0, "logs -e"), "warning: indexing ends early");
     assert_eq!(indexing.sink.numbers(), [0]);
+    let messages = indexing.exits(0, "logs -o :0 -g earlier");
+    assert!(!messages.contains("ends early"), "{messages}");
 
     producer.abort_transaction().await.expect("it aborts");
     let _indexer = indexing.spawn("logs");
@@ -114,7 +116,7 @@ async fn a_new_group_starts_at_the_offset_and_an_old_one_resumes() {
 async fn settings_cannot_weaken_the_guarantee() {
     let indexing = Indexing::start(1);
     indexing.write(0..5, |_| false).await;
-    indexing.sink.state().behavior = Behavior::RefusesEvery(1);
+    indexing.sink.state().behavior = SinkBehavior::RefusesEvery(1);
     let settings =
         "-X enable.auto.commit=true -X auto.commit.interval.ms=1 -X auto.offset.reset=latest";
     let mut indexer = indexing.spawn(&format!("logs {settings}"));
@@ -122,7 +124,7 @@ async fn settings_cannot_weaken_the_guarantee() {
     assert!(indexing.committed().await.values().all(|offset| *offset == 0));
 
     // SIGTERM lets the batch finish, and commits it.
-    indexing.sink.state().behavior = Behavior::Normal;
+    indexing.sink.state().behavior = SinkBehavior::Normal;
     assert!(indexer.stop(LIMIT).expect("it stops").success());
     assert_eq!(indexing.committed().await[&0], 5);
 }
@@ -131,7 +133,7 @@ async fn settings_cannot_weaken_the_guarantee() {
 async fn a_new_group_has_a_lag_while_the_engine_refuses_its_first_records() {
     let indexing = Indexing::start(1);
     indexing.write(0..5, |_| false).await;
-    indexing.sink.state().behavior = Behavior::RefusesEvery(1);
+    indexing.sink.state().behavior = SinkBehavior::RefusesEvery(1);
     let indexer = indexing.spawn("logs");
     await_output(&indexer, "indexed 0, dead letters 0, rate 0/s, lag 5");
     assert_eq!(indexing.committed().await, [(0, 0)].into());
@@ -158,6 +160,7 @@ async fn a_topic_that_is_created_again_ends_the_command() {
     indexing.write(2..7, |_| false).await;
     assert_eq!(indexer.wait(LIMIT).expect("it ends").code(), Some(1));
     assert_has(&indexer.output(), "deleted and created again");
+    assert_has(&indexer.output(), "start the command again, without -o");
     indexing.exits(0, "logs -e");
     assert_eq!(indexing.sink.numbers(), Vec::from_iter(0..7));
 }
@@ -188,27 +191,29 @@ fn mistakes_at_the_start_have_the_usual_exit_codes() {
     let indexing = Indexing::start(1);
     indexing.write_file("typo", "apikey=secret");
     indexing.write_file("bare", "secret");
+    indexing.write_file("padded", "# An API key in base64.\nsecret==");
     indexing.pipeline.run("topic create compacted -c cleanup.policy=compact");
     indexing.write_file("half", "password=secret");
     let dead = format!("logs -e --to http://127.0.0.1:{}", free_port());
     for (behavior, arguments, code, message) in [
-        (Behavior::Normal, "logs -e --to es1:9200", 2, "https://HOST:9200"),
-        (Behavior::Normal, "logs -e --to https://ann:secret@es1", 2, "contains a login"),
-        (Behavior::Normal, "logs -e --to https://ann:secret,x@es1", 2, "contains a login"),
-        (Behavior::Normal, "logs -e --to https://es1/?key=secret", 2, "address 1"),
-        (Behavior::Normal, "logs -e --to-config bare", 2, "has no value"),
-        (Behavior::Normal, "logs -e --dead-letters compacted", 2, "is compacted"),
-        (Behavior::Normal, "logs -e --to-config typo", 2, "unknown key \"apikey\""),
-        (Behavior::Normal, "logs -e --to-config half", 2, "both username and password"),
-        (Behavior::Normal, "logs -e --dead-letters logs", 2, "its own dead letter topic"),
-        (Behavior::Normal, "lgos -e", 3, "did you mean \"logs\"?"),
-        (Behavior::Normal, "logs -e --dead-letters none", 3, "sapwood topic create none"),
-        (Behavior::Normal, "logs -e --pipeline none", 3, "pipeline \"none\" does not exist"),
-        (Behavior::Normal, &dead, 5, "refused"),
-        (Behavior::Status(401), "logs -e", 4, "401"),
-        (Behavior::Status(503), "logs -e", 5, "503"),
-        (Behavior::Status(200), "logs -e", 1, "not as Elasticsearch or OpenSearch"),
-        (Behavior::Status(307), "logs -e", 1, "redirects are not followed"),
+        (SinkBehavior::Normal, "logs -e --to es1:9200", 2, "https://HOST:9200"),
+        (SinkBehavior::Normal, "logs -e --to https://ann:secret@es1", 2, "contains a login"),
+        (SinkBehavior::Normal, "logs -e --to https://ann:secret,x@es1", 2, "contains a login"),
+        (SinkBehavior::Normal, "logs -e --to https://es1/?key=secret", 2, "address 1"),
+        (SinkBehavior::Normal, "logs -e --to-config bare", 2, "line 1 of --to-config"),
+        (SinkBehavior::Normal, "logs -e --to-config padded", 2, "line 2 of --to-config"),
+        (SinkBehavior::Normal, "logs -e --dead-letters compacted", 2, "is compacted"),
+        (SinkBehavior::Normal, "logs -e --to-config typo", 2, "has an unknown key"),
+        (SinkBehavior::Normal, "logs -e --to-config half", 2, "both username and password"),
+        (SinkBehavior::Normal, "logs -e --dead-letters logs", 2, "its own dead letter topic"),
+        (SinkBehavior::Normal, "lgos -e", 3, "did you mean \"logs\"?"),
+        (SinkBehavior::Normal, "logs -e --dead-letters none", 3, "sapwood topic create none"),
+        (SinkBehavior::Normal, "logs -e --pipeline none", 3, "pipeline \"none\" does not exist"),
+        (SinkBehavior::Normal, &dead, 5, "refused"),
+        (SinkBehavior::Status(401), "logs -e", 4, "401"),
+        (SinkBehavior::Status(503), "logs -e", 5, "503"),
+        (SinkBehavior::Status(200), "logs -e", 1, "not as Elasticsearch or OpenSearch"),
+        (SinkBehavior::Status(307), "logs -e", 1, "redirects are not followed"),
     ] {
         indexing.sink.state().behavior = behavior;
         let messages = indexing.exits(code, arguments);

@@ -9,7 +9,7 @@ use client::producer::{Compression, ProducerOptions, Record};
 use protocol::ids::PartitionIndex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use sapwood_tests::bulk_sink::{Behavior, BulkSink};
+use sapwood_tests::bulk_sink::{BulkSink, SinkBehavior};
 use sapwood_tests::fixtures::indexing::{Indexing, await_output};
 use sapwood_tests::process::{resident_bytes, signal};
 use sapwood_tests::test_client::partitions_of;
@@ -57,13 +57,13 @@ async fn no_offset_is_committed_before_its_records_are_finished() {
         "logs --dead-letters dlq -X session.timeout.ms=2000 -X heartbeat.interval.ms=200";
     let mut indexers = [indexing.spawn(arguments), indexing.spawn(arguments)];
     let behaviors = [
-        Behavior::Normal,
-        Behavior::RefusesEvery(1),
-        Behavior::RefusesEvery(3),
-        Behavior::LosesResponses,
-        Behavior::Status(200),
-        Behavior::Status(503),
-        Behavior::DropsAbove(2_000),
+        SinkBehavior::Normal,
+        SinkBehavior::RefusesEvery(1),
+        SinkBehavior::RefusesEvery(3),
+        SinkBehavior::LosesResponses,
+        SinkBehavior::Status(200),
+        SinkBehavior::Status(503),
+        SinkBehavior::DropsAbove(2_000),
     ];
     let mut random = SmallRng::seed_from_u64(1);
     let mut written = 0;
@@ -85,7 +85,7 @@ async fn no_offset_is_committed_before_its_records_are_finished() {
     }
     assert!(indexing.committed().await.values().sum::<i64>() > 0, "the checks were not empty");
 
-    indexing.sink.state().behavior = Behavior::Normal;
+    indexing.sink.state().behavior = SinkBehavior::Normal;
     let _last = indexing.spawn(arguments);
     indexing.await_committed(written).await;
     assert_commits_are_safe(&indexing).await;
@@ -107,15 +107,15 @@ async fn an_indexer_stays_in_its_group_through_an_outage_and_fails_over() {
         async || admin.describe_any_group("g").await.expect("a group").members[0].member_id.clone();
     let before = member().await;
 
-    indexing.sink.state().behavior = Behavior::Status(502);
-    second.state().behavior = Behavior::Status(401);
+    indexing.sink.state().behavior = SinkBehavior::Status(502);
+    second.state().behavior = SinkBehavior::Status(401);
     indexing.write(6..60, |_| false).await;
     await_output(&indexer, "waiting for the engine");
     tokio::time::sleep(Duration::from_secs(5)).await;
     assert_eq!(member().await, before);
     assert_eq!(indexing.committed().await.values().sum::<i64>(), 6);
 
-    second.state().behavior = Behavior::Normal;
+    second.state().behavior = SinkBehavior::Normal;
     indexing.await_committed(60).await;
     assert_eq!(second.numbers(), Vec::from_iter(6..60));
 }
@@ -124,7 +124,7 @@ async fn an_indexer_stays_in_its_group_through_an_outage_and_fails_over() {
 async fn requests_shrink_until_a_proxy_lets_them_through() {
     let indexing = Indexing::start(1);
     indexing.write(0..200, |_| false).await;
-    indexing.sink.state().behavior = Behavior::DropsAbove(5_000);
+    indexing.sink.state().behavior = SinkBehavior::DropsAbove(5_000);
     indexing.exits(0, "logs -e");
     assert_eq!(indexing.sink.numbers(), Vec::from_iter(0..200));
 }
@@ -137,7 +137,7 @@ async fn records_that_compress_well_do_not_fill_the_memory() {
     for _ in 0..150 {
         producer.write(Record::new(name("logs"), vec![b'a'; 900_000])).await.expect("a record");
     }
-    indexing.sink.state().behavior = Behavior::RefusesEvery(1);
+    indexing.sink.state().behavior = SinkBehavior::RefusesEvery(1);
     let indexer = indexing.spawn("logs");
     await_output(&indexer, "waiting for the engine");
     let resident = resident_bytes(indexer.pid());

@@ -58,36 +58,41 @@ impl EngineConfig {
                         "compression={value}: expected gzip or none"
                     )));
                 }
-                // Such a line may be a secret without its key.
-                (_, "") if !key.starts_with("ssl.") => {
-                    return Err(Failure::usage("a line in --to-config has no value")
-                        .advise("write each line as KEY=VALUE, such as api.key=…"));
-                }
-                _ if key.starts_with("ssl.") => config.tls.set(key, value)?,
-                _ => {
-                    return Err(Failure::usage(format!("unknown key \"{key}\" in --to-config"))
-                        .advise("use api.key, username, password, compression or ssl.*"));
-                }
+                _ => config.tls.set(key, value)?,
             }
         }
         Ok(config)
     }
 }
 
-/// Returns the keys of a file, with the variables of its configuration providers replaced.
-fn read_file(path: &Path) -> Result<BTreeMap<String, String>, InvalidSetting> {
+/// Returns the keys of a file, with the variables of its configuration providers replaced. Fails
+/// if a key is unknown.
+fn read_file(path: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let unreadable = |cause| InvalidSetting::File { path: path.display().to_string(), cause };
     let bytes = std::fs::read(path).map_err(|error| unreadable(error.to_string()))?;
     let text = properties::decode(&bytes);
     let all = properties::parse(&text).map_err(|error| unreadable(error.to_string()))?;
     let pairs = all.iter().map(|property| (property.key.as_str(), property.value.as_str()));
-    let providers = Providers::new(pairs.clone())?;
+    let providers = Providers::new(pairs).map_err(InvalidSetting::from)?;
     let mut values = BTreeMap::new();
-    for (key, written) in pairs {
-        if !key.starts_with(Providers::KEY) {
-            let resolved = providers.resolve(written, |name| std::env::var(name).ok())?;
-            values.insert(key.to_owned(), resolved.as_deref().unwrap_or(written).trim().to_owned());
+    for property in &all {
+        let key = property.key.as_str();
+        if key.starts_with(Providers::KEY) {
+            continue;
         }
+        let is_login = LOGIN_KEYS.iter().any(|(known, _)| *known == key);
+        if !is_login && key != "compression" && !key.starts_with("ssl.") {
+            // The message omits the key: a secret on a line of its own is parsed as one.
+            let line = property.line;
+            return Err(Failure::usage(format!("line {line} of --to-config has an unknown key"))
+                .advise(
+                    "write KEY=VALUE, with api.key, username, password, compression or ssl.*",
+                ));
+        }
+        let written = property.value.as_str();
+        let resolved = providers.resolve(written, |name| std::env::var(name).ok());
+        let resolved = resolved.map_err(InvalidSetting::from)?;
+        values.insert(key.to_owned(), resolved.as_deref().unwrap_or(written).trim().to_owned());
     }
     Ok(values)
 }

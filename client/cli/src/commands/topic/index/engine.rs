@@ -23,9 +23,9 @@ const BULK_TIMEOUT: Duration = Duration::from_secs(90);
 /// The size limit for a response. Each error in it may quote its document twice.
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 
-/// A cluster of Elasticsearch or OpenSearch.
+/// A client for one cluster of Elasticsearch or OpenSearch.
 #[derive(Debug)]
-pub(super) struct Engine {
+pub(super) struct EngineClient {
     client: Client,
     addresses: Vec<Url>,
     /// The index of the address in use, which changes when a request to it fails.
@@ -43,7 +43,7 @@ pub(super) enum BulkError {
     Failed(String),
 }
 
-impl Engine {
+impl EngineClient {
     /// Creates a client. It sends no request yet.
     pub(super) fn new(
         addresses: &[String],

@@ -159,8 +159,9 @@ impl Indexer {
             return Ok(());
         };
         self.assignment = Assignment::default();
+        // The group's offsets were deleted with the topic, so `-o end` would apply again.
         Err(Failure::failed(format!("topic \"{topic}\" was deleted and created again"))
-            .advise("start the command again to index the new topic"))
+            .advise("start the command again, without -o, to index all of the new topic"))
     }
 
     /// Adds the records of a poll to the open batch.

@@ -29,6 +29,7 @@ use client::consumer::{Assignor, ConsumerOptions, Isolation};
 use client::error::Error;
 use client::offsets::{Committed, CommittedOffset, OffsetAt};
 use client::untrusted::command_line;
+use client::wording::held_back;
 use protocol::ids::{TopicName, TopicPartition};
 use schemas::{Decoder, Registry};
 
@@ -44,7 +45,7 @@ use crate::filter::FilterArgs;
 use crate::terminal::print_note;
 use config::EngineConfig;
 use dead_letters::DeadLetters;
-use engine::Engine;
+use engine::EngineClient;
 use indexer::Indexer;
 use status::Reporter;
 use writer::Writer;
@@ -111,7 +112,7 @@ impl Index {
         let topics = names(&self.topics)?;
         let dead_letter_topic = self.dead_letter_topic(&topics)?;
         let config = EngineConfig::load(self.to_config.as_deref())?;
-        let engine = Engine::new(&self.urls, self.pipeline.as_deref(), &config)?;
+        let engine = EngineClient::new(&self.urls, self.pipeline.as_deref(), &config)?;
 
         // Report every mistake before the process joins, which makes the whole group rebalance.
         let admin = self.brokers.admin()?;
@@ -183,7 +184,8 @@ impl Index {
         Ok(admin.commit_offsets(&self.group, &offsets).await?)
     }
 
-    /// Returns the offsets at which reading stops, or `None` to read for ever.
+    /// Returns the offsets at which reading stops, or `None` to read for ever. Warns if an open
+    /// transaction makes it stop early.
     async fn ends(
         &self,
         admin: &Admin,
@@ -194,8 +196,29 @@ impl Index {
             None if self.exit_at_end => RangeEnd::End,
             None => return Ok(None),
         };
-        let list = async |at| Ok(list_offsets(admin, partitions, at).await?);
-        Ok(Some(ends(stop, &BTreeMap::new(), Isolation::ReadCommitted, list).await?))
+        // These come first, so that records that arrive in between do not seem to be held back.
+        let high_watermarks =
+            list_offsets(admin, partitions, OffsetAt::End, Isolation::ReadUncommitted).await?;
+        let isolation = Isolation::ReadCommitted;
+        let stable = list_offsets(admin, partitions, OffsetAt::End, isolation).await?;
+        let list = async |at| Ok(list_offsets(admin, partitions, at, isolation).await?);
+        let ends = ends(stop, &BTreeMap::new(), isolation, list).await?;
+
+        let mut waiting = 0;
+        for (partition, end) in &ends {
+            if stable.get(partition) == Some(end)
+                && let Some(high_watermark) = high_watermarks.get(partition)
+            {
+                waiting += (high_watermark.get() - end.get()).max(0);
+            }
+        }
+        if waiting > 0 {
+            let reason = held_back(waiting);
+            print_note(format!(
+                "warning: indexing ends early: {reason}; `sapwood txn list` shows it"
+            ));
+        }
+        Ok(Some(ends))
     }
 
     fn consumer_options(&self, view: &ClusterView) -> Result<ConsumerOptions, Failure> {
@@ -220,15 +243,16 @@ impl Index {
     }
 }
 
-/// Returns an offset of each partition that has one, as a `read_committed` consumer sees it.
+/// Returns an offset of each partition that has one.
 async fn list_offsets(
     admin: &Admin,
     partitions: &[TopicPartition],
     at: OffsetAt,
+    isolation: Isolation,
 ) -> Result<Ends, Error> {
     let wanted = partitions.iter().map(|partition| (partition.clone(), at)).collect();
     let mut offsets = Ends::new();
-    for (partition, listed) in admin.list_offsets(&wanted, Isolation::ReadCommitted).await? {
+    for (partition, listed) in admin.list_offsets(&wanted, isolation).await? {
         if let Some(offset) = listed?.offset {
             offsets.insert(partition, offset);
         }

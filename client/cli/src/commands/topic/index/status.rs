@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client::admin::Admin;
 use client::cluster::Cluster;
-use client::consumer::Consumer;
+use client::consumer::{Consumer, Isolation};
 use client::error::Error;
 use client::offsets::OffsetAt;
 use client::wording::grouped;
@@ -142,5 +142,5 @@ async fn list_ends(admin: &Admin, topics: &[TopicName]) -> Result<Ends, Error> {
     for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
         partitions.extend(topic.topic_partitions());
     }
-    list_offsets(admin, &partitions, OffsetAt::End).await
+    list_offsets(admin, &partitions, OffsetAt::End, Isolation::ReadCommitted).await
 }

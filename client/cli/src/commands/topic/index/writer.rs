@@ -12,7 +12,7 @@ use client::untrusted::printable;
 use client::wording::counted;
 
 use super::dead_letters::DeadLetters;
-use super::engine::{BulkError, Engine};
+use super::engine::{BulkError, EngineClient};
 use super::status::Reporter;
 use crate::denials;
 
@@ -25,7 +25,7 @@ const BACKOFF: Backoff =
 /// Writes batches to the engine. Several tasks share it.
 #[derive(Debug)]
 pub(super) struct Writer {
-    pub(super) engine: Engine,
+    pub(super) engine: EngineClient,
     pub(super) encoder: Encoder,
     pub(super) dead_letters: Option<DeadLetters>,
     pub(super) reporter: Reporter,
