@@ -151,8 +151,8 @@ fn falling_behind(backlog: &Backlog) -> (String, String) {
     let state = if backlog.is_growing { "is falling behind" } else { "cannot catch up in time" };
     let mut statement = format!("{state} in topic {topic}: written {written}, read {read}");
     let mut advice = format!(
-        "Its lag is {}, and the oldest is {} old. Add consumers, or make them faster; \
-        `sapwood group describe {}` shows the lag of each partition.",
+        "Its lag is {}, and the oldest is {} old. Make the consumers faster, or add some. \
+        Except in a queue, more consumers than partitions do not help. `sapwood group describe {}` shows the lag of each partition.",
         display::records(backlog.lag),
         display::duration(backlog.age_ms.unwrap_or(0)),
         display::argument(&backlog.group, "GROUP"),

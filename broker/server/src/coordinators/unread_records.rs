@@ -123,6 +123,10 @@ impl Coordinators {
     ) -> Option<UnreadRecords> {
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
         let Offsets { start, local_start, last_stable, high_watermark, .. } = partition.offsets();
+        let log = partition.log();
+        let active_bytes = log.active_bytes() as i64;
+        let free_bytes = i64::from(log.config().segment_bytes) - active_bytes;
+        let roll_time = log.next_roll();
         let unread = if from.max(start) < local_start {
             let unread = partition.unread_in_remote_log(from.max(start))?;
             drop(partition);
@@ -141,10 +145,19 @@ impl Coordinators {
                 |ms| unread.max_timestamp.get().saturating_add(ms).saturating_sub(now);
             let kept = policy.min_ms.map(until_older);
             let by_time = policy.retention_ms.map(until_older);
-            let by_size = policy
-                .retention_bytes
-                .and_then(|bytes| (bytes - later_bytes).saturating_mul(1000).checked_div(rate))
-                .map(|ms| ms.max(kept.unwrap_or(0)));
+            let until_written = |bytes: i64| bytes.saturating_mul(1000).checked_div(rate);
+            let by_size = policy.retention_bytes.and_then(|limit| {
+                let mut ms = until_written(limit - later_bytes)?;
+                // A segment is deleted once the later ones fill the limit, and those begin only
+                // when it is rolled. A limit of zero needs no later segment.
+                let is_in_active_segment = later_bytes == 0 && active_bytes > 0;
+                if is_in_active_segment && limit > 0 {
+                    let until_full = until_written(free_bytes)?;
+                    let until_old = roll_time.map_or(i64::MAX, |at| at.get().saturating_sub(now));
+                    ms = ms.saturating_add(until_full.min(until_old).max(0));
+                }
+                Some(ms.max(kept.unwrap_or(0)))
+            });
             let by_pressure =
                 kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_deleting_early());
             FirstUnread {

@@ -39,6 +39,7 @@ fn a_group_that_falls_behind_is_named_with_both_rates_and_the_time_left() {
             slow(),
             "written 10/s, read 2/s; records expire unread in 3 min at the earliest. Its lag is 1,200",
         ),
+        (slow(), "more consumers than partitions do not help"),
         (Backlog { loss_ms: Some(0), ..slow() }, "; unread records can be deleted at any time."),
         (Backlog { read_per_hour: 90, ..far_behind }, "written 10/s, read 1.5/min. Its lag"),
         (Backlog { is_growing: false, ..slow() }, r#"cannot catch up in time in topic "logs""#),

@@ -63,3 +63,17 @@ async fn a_group_sees_the_age_of_its_backlog_its_expiry_and_the_records_that_it_
     producer.abort_transaction().await.expect("it is aborted");
     pipeline.await_row("group lag indexers", |row| row["trend"] == "caught up" && row["lag"] == 3);
 }
+
+#[tokio::test]
+async fn a_size_limit_expires_no_record_before_its_segment_is_rolled() {
+    let pipeline = Pipeline::start();
+    pipeline.run("topic create logs -c retention.ms=-1 -c retention.bytes=1000");
+    let client = pipeline.client();
+    let offsets = [(partition(&name("logs"), 0), CommittedOffset::at(Offset(0)))].into();
+    client.admin().commit_offsets("indexers", &offsets).await.expect("a commit");
+    pipeline.write("logs", 40, 1_000).await;
+
+    // At this rate, the limit is full within seconds, but the segment of 1 GiB only after hours.
+    let row = pipeline.await_row("group lag indexers", |row| !row["expires_ms"].is_null());
+    assert!(row["expires_ms"].as_i64().is_some_and(|ms| ms > 60_000), "{row}");
+}

@@ -68,7 +68,7 @@ fn a_dismissal_needs_a_permission_holds_for_everyone_and_survives_a_restart() {
     await_metrics(&ops, [1.0, 0.0]);
     assert_has(&doctor(&address(&pipeline)).concat(), &format!("`sapwood doctor --dismiss {ID}`"));
     assert_has(&pipeline.fail("doctor --dismiss stopped_group:other"), ID);
-    assert_has(&pipeline.fail("doctor --dismiss stoped_group:archiver"), "no kind of finding");
+    assert_has(&pipeline.fail("doctor --dismiss stoped_group:archiver"), "unknown kind of finding");
     assert_eq!(with(&ada, &["doctor", "--dismiss", ID]).code, Some(4), "she may only see it");
 
     assert_has(&pipeline.run(&format!("doctor --dismiss {ID}")), "dismissed: Group \"archiver\"");

@@ -37,7 +37,7 @@ fn nothing_to_dismiss(wanted: &str, collected: &PipelineReports) -> Failure {
     let kind = wanted.split_once(':').map_or(wanted, |(kind, _)| kind);
     let kinds = ProblemKind::ALL.map(ProblemKind::name);
     if !kinds.contains(&kind) {
-        return Failure::usage(format!("there is no kind of finding \"{kind}\""))
+        return Failure::usage(format!("unknown kind of finding \"{kind}\""))
             .advise("use KIND:NAME or KIND, such as silent_topic:logs")
             .suggest(kind, kinds.into_iter());
     }
@@ -54,7 +54,7 @@ fn nothing_to_dismiss(wanted: &str, collected: &PipelineReports) -> Failure {
         return Failure::existing(format!("{wanted} is already dismissed"));
     }
 
-    let failure = Failure::missing(format!("there is no warning {wanted} to dismiss"));
+    let failure = Failure::missing(format!("{wanted} matches no current warning"));
     if collected.lacks_report() {
         return failure.because("not all brokers report their pipelines").advise(SEE_HEALTH);
     }

@@ -3,7 +3,7 @@
 use client::health::{self, Severity};
 use client::warnings::Warning;
 
-use crate::commands::topic::compression::Saving;
+use crate::commands::topic::compression::CompressionAdvice;
 
 /// The detail of a passed check that has nothing to add to its name.
 pub(super) const PASSED: &str = "yes";
@@ -93,9 +93,9 @@ impl From<Warning> for Finding {
     }
 }
 
-impl From<Saving> for Finding {
+impl From<CompressionAdvice> for Finding {
     /// Creates a note, which changes no exit code.
-    fn from(Saving { subject, detail, advice }: Saving) -> Self {
+    fn from(CompressionAdvice { subject, detail, advice }: CompressionAdvice) -> Self {
         Self { advice: Some(advice), ..Self::ok(subject, detail) }
     }
 }

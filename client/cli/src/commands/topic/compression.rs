@@ -52,7 +52,7 @@ const LINGER_MS: u64 = 100;
 /// A way to store or send a topic's records more cheaply. Its texts are phrases, without a capital
 /// letter or a final period.
 #[derive(Debug)]
-pub(crate) struct Saving {
+pub(crate) struct CompressionAdvice {
     /// The setting's purpose and the topic, such as `compression of topic "logs"`.
     pub(crate) subject: String,
     pub(crate) detail: String,
@@ -60,7 +60,7 @@ pub(crate) struct Saving {
 }
 
 /// Returns the savings in the largest topics of these replicas, the largest topic first.
-pub(crate) async fn savings(admin: &Admin, replicas: &[LogDirPartition]) -> Vec<Saving> {
+pub(crate) async fn savings(admin: &Admin, replicas: &[LogDirPartition]) -> Vec<CompressionAdvice> {
     let sampling = Box::pin(sample_all(admin, largest_partitions(replicas)));
     timeout(TIME_MAX, sampling).await.ok().and_then(Result::ok).unwrap_or_default()
 }
@@ -82,7 +82,10 @@ fn largest_partitions(replicas: &[LogDirPartition]) -> Vec<TopicPartition> {
     topics.into_iter().map(|(_, largest)| largest.partition.clone()).collect()
 }
 
-async fn sample_all(admin: &Admin, candidates: Vec<TopicPartition>) -> Result<Vec<Saving>, Error> {
+async fn sample_all(
+    admin: &Admin,
+    candidates: Vec<TopicPartition>,
+) -> Result<Vec<CompressionAdvice>, Error> {
     if candidates.is_empty() {
         return Ok(Vec::new());
     }
@@ -106,7 +109,7 @@ async fn of_topic(
     admin: &Admin,
     partition: &TopicPartition,
     may_see_settings: bool,
-) -> Result<Vec<Saving>, Error> {
+) -> Result<Vec<CompressionAdvice>, Error> {
     let topic = &partition.topic;
     let sample = Sample::of(&newest_batches(admin, partition).await?);
     let mut savings = Vec::new();
@@ -220,13 +223,13 @@ impl Sample {
     }
 
     /// Advises zstd if it would halve the batches.
-    fn compression(&self, topic: &TopicName) -> Option<Saving> {
+    fn compression(&self, topic: &TopicName) -> Option<CompressionAdvice> {
         if self.batches == 0 || self.stored_bytes < 2 * self.zstd_bytes {
             return None;
         }
         let ratio = self.stored_bytes as f64 / self.zstd_bytes as f64;
         let command = command_line("sapwood topic alter", topic, "-c compression.type=zstd");
-        Some(Saving {
+        Some(CompressionAdvice {
             subject: format!("compression of topic \"{topic}\""),
             detail: format!("zstd would make its newest batches {ratio:.1} times smaller"),
             advice: format!(
@@ -237,7 +240,7 @@ impl Sample {
 
     /// Advises `linger.ms` if the batches are tiny, and follow each other closely enough that it
     /// would halve their number.
-    fn batching(&self, topic: &TopicName) -> Option<Saving> {
+    fn batching(&self, topic: &TopicName) -> Option<CompressionAdvice> {
         if self.batches < TINY_BATCHES_MIN || self.batches < 2 * self.batches_with_linger {
             return None;
         }
@@ -245,7 +248,7 @@ impl Sample {
         if average >= TINY_BATCH_BYTES {
             return None;
         }
-        Some(Saving {
+        Some(CompressionAdvice {
             subject: format!("batching of topic \"{topic}\""),
             detail: format!(
                 "its newest batches hold only {} on average, so they need many requests and compress poorly",

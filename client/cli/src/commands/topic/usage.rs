@@ -8,7 +8,7 @@ use protocol::extension::PartitionUploads;
 use protocol::ids::{NodeId, TopicName};
 use regex::Regex;
 
-use super::compression::{self, Saving};
+use super::compression::{self, CompressionAdvice};
 use super::facts::{self, Replica};
 use super::uploads;
 use crate::brokers::BrokerArgs;
@@ -77,7 +77,7 @@ impl Usage {
             out.flush()?;
             let on_disk = Vec::from_iter(replicas.into_iter().map(|replica| replica.on_disk));
             for saving in compression::savings(&admin, &on_disk).await {
-                let Saving { subject, detail, advice } = saving;
+                let CompressionAdvice { subject, detail, advice } = saving;
                 print_note(format!("note: {subject}: {detail}\n  try: {advice}"));
             }
         }
