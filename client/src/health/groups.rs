@@ -152,7 +152,8 @@ fn falling_behind(backlog: &Backlog) -> (String, String) {
     let mut statement = format!("{state} in topic {topic}: written {written}, read {read}");
     let mut advice = format!(
         "Its lag is {}, and the oldest is {} old. Make the consumers faster, or add some. \
-        Except in a queue, more consumers than partitions do not help. `sapwood group describe {}` shows the lag of each partition.",
+        Except in a queue, more consumers than partitions do not help. \
+        `sapwood group describe {}` shows the lag of each partition.",
         display::records(backlog.lag),
         display::duration(backlog.age_ms.unwrap_or(0)),
         display::argument(&backlog.group, "GROUP"),
