@@ -1,10 +1,15 @@
 //! An allocator that counts the memory and the allocations of all threads, except those that opt
 //! out.
+//!
+//! Rust's allocations go to mimalloc, as in the broker's binary. So `malloc` sees only those of C
+//! libraries, such as the contexts of zstd, and counts them too.
 
-use std::alloc::{GlobalAlloc, Layout, System};
+use std::alloc::{GlobalAlloc, Layout};
 use std::cell::Cell;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicIsize, AtomicUsize};
+
+use mimalloc::MiMalloc;
 
 /// The size of the buffer that a connection takes for each attempt to read, and releases if nothing
 /// has arrived.
@@ -96,24 +101,41 @@ fn count(bytes: isize) {
 }
 
 #[expect(unsafe_code, reason = "an allocator's trait is unsafe to implement")]
-// SAFETY: forwards every call to the system's allocator with the same arguments, and otherwise only
-// updates counters.
+// SAFETY: forwards every call to mimalloc with the same arguments, and otherwise only updates
+// counters.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size().cast_signed());
         // SAFETY: forwarded; the caller upholds the contract.
-        unsafe { System.alloc(layout) }
+        unsafe { MiMalloc.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         count(-layout.size().cast_signed());
         // SAFETY: forwarded; the caller upholds the contract.
-        unsafe { System.dealloc(memory, layout) }
+        unsafe { MiMalloc.dealloc(memory, layout) }
     }
 
     unsafe fn realloc(&self, memory: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         count(size.cast_signed() - layout.size().cast_signed());
         // SAFETY: forwarded; the caller upholds the contract.
-        unsafe { System.realloc(memory, layout, size) }
+        unsafe { MiMalloc.realloc(memory, layout, size) }
     }
+}
+
+/// Replaces glibc's `malloc` in this executable. It does not add to the memory that is held,
+/// because `free` is not told the size.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[expect(unsafe_code, reason = "replaces a function of the C library")]
+// SAFETY: has the signature of `malloc`, and returns memory of glibc, which `free` expects.
+#[unsafe(no_mangle)]
+extern "C" fn malloc(size: usize) -> *mut libc::c_void {
+    unsafe extern "C" {
+        safe fn __libc_malloc(size: usize) -> *mut libc::c_void;
+    }
+    if THREAD.with(|thread| thread.is_counted.get()) {
+        ALLOCATIONS.fetch_add(1, Relaxed);
+        ALLOCATED.fetch_add(size, Relaxed);
+    }
+    __libc_malloc(size)
 }

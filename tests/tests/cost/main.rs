@@ -9,13 +9,15 @@
 //! check that a request about one item does not grow with the broker's topics.
 //!
 //! [`tenant`] measures the hostile tenant, whose requests are generated from their schemas, with
-//! the allocator in [`heap`].
+//! the allocator in [`heap`]. [`hot_paths`] limits the allocations and system calls of the most
+//! frequent requests.
 
 mod attacks;
 mod fixture;
 mod footprints;
 mod group_growth;
 mod heap;
+mod hot_paths;
 mod items;
 mod latency_probe;
 mod lookups;
@@ -24,6 +26,7 @@ mod prober;
 mod recipes;
 mod tenant;
 mod unauthorized;
+mod workloads;
 
 use attacks::{AttackTarget, Attacker, Versions};
 use parking_lot::RwLock;
