@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 import time
+import urllib.request
 
 from . import programs, wire
 from .machine import free_port
@@ -165,6 +166,13 @@ class Sapwood(Broker):
     def prepare(self):
         return [self.program(), "server", "start", "--config", self.properties()]
 
+    def metrics(self):
+        """Returns the page /metrics of `http.listener`. An error status raises an exception."""
+        # Ignore the proxies of the environment.
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"http://{self.settings['http.listener']}/metrics") as response:
+            return response.read()
+
     def size(self):
         stripped = self.directory / "stripped"
         run("strip", "--strip-unneeded", "-o", stripped, self.program())
@@ -202,7 +210,7 @@ class Null(Broker):
     def prepare(self):
         return [programs.null_broker(), str(self.port), self.directory / "batches"]
 
-    def create(self, topic, settings):
+    def create(self, topic, settings, partitions=1):
         pass
 
     def delete(self, topic):

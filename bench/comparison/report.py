@@ -5,11 +5,19 @@ import math
 import subprocess
 import sys
 from statistics import median
+from typing import NamedTuple
 
 from . import machine
 from .options import given
 from .programs import KAFKA, ROOT, rabbitmq_home, run
 from .warm_up import still_cold
+
+
+class WithFloor(NamedTuple):
+    """A figure of Sapwood, and the least that the same work could cost. The table shows the floor like another broker."""
+
+    value: float
+    floor: float
 
 
 class Results:
@@ -21,10 +29,16 @@ class Results:
         self.origin = origin()
 
     def record(self, number, name, figures):
+        told = []
+        floors = {}
         for figure, value in figures.items():
-            self.by_broker[name].setdefault(figure, []).append(value)
-        told = ", ".join(f"{figure} {shown(value)}" for figure, value in figures.items())
-        print(f"round {number}: {name}: {told}", flush=True)
+            if isinstance(value, WithFloor):
+                value, floors[figure] = value
+            self.by_broker.setdefault(name, {}).setdefault(figure, []).append(value)
+            told.append(f"{figure} {shown(value)}")
+        print(f"round {number}: {name}: {', '.join(told)}", flush=True)
+        if floors:
+            self.record(number, "floor", floors)
 
     def text(self, rounds):
         facts = [self.origin, f"{rounds} interleaved rounds; median (min–max)" if rounds > 1 else "one round"]

@@ -150,11 +150,15 @@ def await_coordinator(port, group):
             time.sleep(0.05)
 
 
+def produce_body(topic, partitions, batch):
+    """Encodes a request that writes the same batch to each partition (Produce v3 to v8, acks=1)."""
+    each = b"".join(struct.pack(">i", index) + data(batch) for index in partitions)
+    return struct.pack(">hhii", -1, 1, 60_000, 1) + text(topic) + struct.pack(">i", len(partitions)) + each
+
+
 def produce(connection, topic, partitions, batch):
     """Writes the same batch to each partition (Produce v3, acks=1). Retries partitions that Metadata lists but that are not open yet."""
-    each = b"".join(struct.pack(">i", index) + data(batch) for index in partitions)
-    body = struct.pack(">hhii", -1, 1, 60_000, 1) + text(topic) + struct.pack(">i", len(partitions)) + each
-    answer = ask(connection, PRODUCE, 3, body)
+    answer = ask(connection, PRODUCE, 3, produce_body(topic, partitions, batch))
 
     def partition():
         index, error = answer.int32(), answer.int16()
@@ -175,15 +179,27 @@ def produce(connection, topic, partitions, batch):
 
 def batch(value, now=1_700_000_000_000, producer=-1):
     """Encodes a batch with one record and no key. With a producer id, it is the first batch of that producer."""
-    varint = lambda number: _varint(number << 1 if number >= 0 else (-number << 1) - 1)
-    record = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
-    record = varint(len(record)) + record
+    return batch_of(records([value]), 1, now, producer)
+
+
+def records(values):
+    """Encodes the records of a batch, without keys and headers, and all with the batch's timestamp."""
+    encoded = []
+    for offset, value in enumerate(values):
+        record = b"\0" + _varint(0) + _varint(offset) + _varint(-1) + _varint(len(value)) + value + _varint(0)
+        encoded.append(_varint(len(record)) + record)
+    return b"".join(encoded)
+
+
+def batch_of(encoded, count, now, producer=-1, codec=0):
+    """Puts a batch's header before `count` encoded records, which the codec with this number has compressed."""
     epoch = sequence = -1 if producer < 0 else 0
-    body = struct.pack(">hiqqqhii", 0, 0, now, now, producer, epoch, sequence, 1) + record
+    body = struct.pack(">hiqqqhii", codec, count - 1, now, now, producer, epoch, sequence, count) + encoded
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, _crc32c(body)) + body
 
 
-def _varint(number):
+def _varint(signed):
+    number = signed << 1 if signed >= 0 else (-signed << 1) - 1
     out = bytearray()
     while number >= 0x80:
         out.append(number & 0x7F | 0x80)
@@ -192,12 +208,19 @@ def _varint(number):
     return bytes(out)
 
 
+def _crc_of_byte(crc):
+    for _ in range(8):
+        crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc
+
+
+_CRC_TABLE = [_crc_of_byte(byte) for byte in range(256)]
+
+
 def _crc32c(bytes_):
     crc = 0xFFFFFFFF
     for byte in bytes_:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+        crc = crc >> 8 ^ _CRC_TABLE[crc & 0xFF ^ byte]
     return crc ^ 0xFFFFFFFF
 
 

@@ -1,7 +1,7 @@
 """Each module or package here is a suite of bench/compare, and its docstring is the help. It defines:
 
     BROKERS       the brokers that it measures by default
-    PARTS         functions by name; each takes a `Trial`, and returns its figures by name
+    PARTS         functions by name; each takes a `Trial`, and returns its figures by name, each a number or a `report.WithFloor`
 
 It may also define:
 

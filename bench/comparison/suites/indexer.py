@@ -52,6 +52,22 @@ class Sink(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def start_sink(trial):
+    """Returns the server of a sink that runs until the trial ends."""
+    sink = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink)
+    threading.Thread(target=sink.serve_forever, daemon=True).start()
+    trial.cleanup.callback(sink.shutdown)
+    return sink
+
+
+def index_command(broker, sink, topic, item, *flags):
+    """Resets the sink, and returns the command line of an indexer in a new group."""
+    sink.item = item
+    sink.counts = []
+    url = f"http://127.0.0.1:{sink.server_port}"
+    return command(broker, "topic", "index", topic, "-g", new_name(), "--to", url, "--index", "logs", "-q", *flags)
+
+
 class Pipeline:
     """A sink, and a broker with the same events in two topics."""
 
@@ -67,16 +83,10 @@ class Pipeline:
             bench(self.broker, "produce", "-t", topic, "--no-create", *flags)
         self.uncompressed = trial.directory / "engine.properties"
         self.uncompressed.write_text("compression=none")
-        self.sink = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink)
-        threading.Thread(target=self.sink.serve_forever, daemon=True).start()
-        trial.cleanup.callback(self.sink.shutdown)
+        self.sink = start_sink(trial)
 
     def index(self, topic, item, *flags):
-        """Resets the sink, and returns the command line of an indexer in a new group."""
-        self.sink.item = item
-        self.sink.counts = []
-        url = f"http://127.0.0.1:{self.sink.server_port}"
-        return command(self.broker, "topic", "index", topic, "-g", new_name(), "--to", url, "--index", "logs", "-q", *flags)
+        return index_command(self.broker, self.sink, topic, item, *flags)
 
     def measure(self, line):
         """Runs a command, and returns its microseconds of processor time for each event, and its events per second."""

@@ -30,8 +30,8 @@ SEARCHES = {
 }
 
 
-def events():
-    """Yields log events of `EVENT_BYTES` each. One in a hundred is an error, and one in a thousand has the rare text."""
+def events(size=EVENT_BYTES):
+    """Yields log events of `size` bytes each. One in a hundred is an error, and one in a thousand has the rare text."""
     chance = random.Random(1)
     for number in range(10_000):
         is_error = number % 100 == 0
@@ -45,7 +45,7 @@ def events():
             "message": "connection reset " if number % 1000 == 0 else "GET /api/orders ",
         }
         text = lambda: json.dumps(event, separators=(",", ":"))
-        event["message"] += chance.randbytes(EVENT_BYTES).hex()[: EVENT_BYTES - len(text())]
+        event["message"] += chance.randbytes(size).hex()[: size - len(text())]
         yield text()
 
 

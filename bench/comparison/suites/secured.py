@@ -1,7 +1,6 @@
 """The cost of TLS and of many ACL entries, and the isolation from noisy clients."""
 
 import functools
-import socket
 import ssl
 import struct
 import sys
@@ -33,6 +32,7 @@ class Secured:
         self.sasl_port = free_port()
         self.keys = trial.directory / "keys"
         run(sapwood(), "server", "secure", self.keys, "--host", "localhost")
+        self.tls_context = ssl.create_default_context(cafile=self.keys / "ca.pem")
         settings = self.broker.settings
         settings["listeners"] += f",SSL://127.0.0.1:{self.tls_port},USERS://127.0.0.1:{self.sasl_port}"
         settings["advertised.listeners"] += f",SSL://localhost:{self.tls_port},USERS://127.0.0.1:{self.sasl_port}"
@@ -46,6 +46,9 @@ class Secured:
     def over_tls(self):
         """Returns the connection flags for TLS."""
         return ["-b", f"localhost:{self.tls_port}", "-X", "security.protocol=SSL", "-X", f"ssl.ca.location={self.keys}/ca.pem"]
+
+    def connect_over_tls(self):
+        return self.tls_context.wrap_socket(wire.connect(self.tls_port), server_hostname="localhost")
 
     def as_user(self, name):
         """Returns the connection flags for a user whose password equals the user name."""
@@ -81,20 +84,18 @@ def crowd(trial):
     secured = Secured(trial)
     broker = secured.broker
     count = scaled(2000, 20)
-    context = ssl.create_default_context(cafile=secured.keys / "ca.pem")
-    connect = lambda: context.wrap_socket(socket.create_connection(("127.0.0.1", secured.tls_port), 60), server_hostname="localhost")
 
     def connect_and_close():
         """Holds one connection at a time, so that the measured ones cannot reuse the memory of many."""
         for _ in range(count):
-            connect().close()
+            secured.connect_over_tls().close()
 
     warm_up(broker, connect_and_close)
     cpu = broker.cpu()
     memory = broker.resident()
     began = time.monotonic()
     for _ in range(count):
-        trial.cleanup.enter_context(connect())
+        trial.cleanup.enter_context(secured.connect_over_tls())
     took = time.monotonic() - began
     time.sleep(1)
     return {

@@ -36,6 +36,7 @@ suites!(
     disk,
     distance,
     flames,
+    fleet,
     groups,
     growth,
     hostile,

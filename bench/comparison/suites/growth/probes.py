@@ -1,7 +1,6 @@
 """The probes. Each takes a dimension at one size, and returns its costs by name."""
 
 import time
-import urllib.request
 
 from ...options import fixed, scaled
 from ...warm_up import warm_up
@@ -67,13 +66,7 @@ def scrape(state):
     """Measures a scrape of /metrics, which Kafka does not have."""
     if state.trial.name == "kafka":
         return {}
-    # Ignore the proxies of the environment. An error status raises an exception.
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-    def read(state):
-        with opener.open(f"http://{state.broker.settings['http.listener']}/metrics") as response:
-            return len(response.read())
-
+    read = lambda state: len(state.broker.metrics())
     return request("a scrape", read)(state) | {"a scrape, KB": read(state) / 1e3}
 
 

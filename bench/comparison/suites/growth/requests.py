@@ -158,10 +158,18 @@ def new_producer_ids(connection, number):
 
 
 def commit(connection, groups, topic, offset):
-    """Commits an offset of partition 0 for groups without members (OffsetCommit v2)."""
-    rest = struct.pack(">i", -1) + text("") + struct.pack(">q", -1)
-    rest += array([text(topic) + array([struct.pack(">iq", 0, offset) + text("")])])
-    for answer in ask_all(connection, OFFSET_COMMIT, 2, [text(group) + rest for group in groups]):
+    """Commits the same offset of partition 0 for groups without members."""
+    commit_each(connection, dict.fromkeys(groups, offset), topic, 1)
+
+
+def commit_each(connection, offsets_by_group, topic, partitions):
+    """Commits each group's offset in a topic's first partitions (OffsetCommit v2). The groups must have no members."""
+    no_member = struct.pack(">i", -1) + text("") + struct.pack(">q", -1)
+    bodies = []
+    for group, offset in offsets_by_group.items():
+        offsets = [struct.pack(">iq", index, offset) + text("") for index in range(partitions)]
+        bodies.append(text(group) + no_member + array([text(topic) + array(offsets)]))
+    for answer in ask_all(connection, OFFSET_COMMIT, 2, bodies):
         check(first_partition(answer), "commit an offset")
 
 
