@@ -32,6 +32,8 @@ pub(super) fn classic(caller: Caller, topics: &[String]) -> Request {
         metadata.put_i16(name.len() as i16);
         metadata.put_slice(name.as_bytes());
     }
+    // The user data is null.
+    metadata.put_i32(-1);
     metadata.shrink_to_fit();
     Request::from(JoinGroup {
         group: caller.group,

@@ -10,6 +10,7 @@ use engine::group::{
     Caller, CommitPartition, CommitTopic, ConsumerHeartbeat, Coordinator, Generation, GroupConfig,
     GroupId, Input, MemberId, OffsetCommit, Reply, Request,
 };
+use engine::machine::fields::Encoded;
 use engine::machine::{Effects, Instant, Machine, Now, Ticket};
 use engine::metadata::{
     AclEntry, AclRecord, Image, PartitionRecord, Record, ResourcePattern, TopicRecord,
@@ -21,21 +22,28 @@ use uuid::Uuid;
 use super::footprints::{Join, caller, classic, consumer, share, streams};
 use super::{PROCESS, heap};
 
-const TYPES: [(&str, Join); 3] = [("consumer", consumer), ("share", share), ("streams", streams)];
-const GROUP: &str = "group";
-const TOPIC: &str = "load";
+pub(super) const TYPES: [(&str, Join); 3] =
+    [("consumer", consumer), ("share", share), ("streams", streams)];
+pub(super) const GROUP: &str = "group";
+pub(super) const TOPIC: &str = "load";
 
 /// A coordinator whose records are committed at once. Each input takes a millisecond.
-struct Host {
-    coordinator: Coordinator,
+pub(super) struct Host {
+    pub(super) coordinator: Coordinator,
+    /// The bytes of the keys and values that it has written, and the number of inputs that wrote
+    /// them.
+    pub(super) bytes: usize,
+    pub(super) writes: usize,
     image: Arc<Image>,
     now: Instant,
 }
 
 impl Host {
-    fn new(partitions: u64) -> Self {
+    pub(super) fn new(partitions: u64) -> Self {
         Self {
             coordinator: Coordinator::new(GroupConfig::default()),
+            bytes: 0,
+            writes: 0,
             image: Arc::new(Image::default().apply(&topic(TOPIC, 1, partitions))),
             now: Instant::default(),
         }
@@ -46,19 +54,22 @@ impl Host {
         let mut out = Effects::new();
         self.coordinator.handle(Now { instant: self.now, wall: TimestampMs(1) }, input, &mut out);
         let (records, mut outputs) = out.into_parts();
+        self.writes += usize::from(!records.is_empty());
         for record in records.iter() {
+            let Encoded { key, value } = record.encode();
+            self.bytes += key.len() + value.map_or(0, |value| value.len());
             self.coordinator.apply(record);
         }
         outputs.pop().map(|(_, output)| output.reply)
     }
 
-    fn call(&mut self, request: Request) -> Option<Reply> {
+    pub(super) fn call(&mut self, request: Request) -> Option<Reply> {
         // A broker estimates the growth of each request.
         self.coordinator.growth(&request);
         self.handle(Input::Request(Ticket(1), request))
     }
 
-    fn wait(&mut self, wait: Duration) {
+    pub(super) fn wait(&mut self, wait: Duration) {
         let until = self.now.after(wait);
         while let Some(due) = self.coordinator.wake_at().filter(|due| *due <= until) {
             self.now = self.now.max(due);
@@ -67,13 +78,13 @@ impl Host {
         self.now = self.now.max(until);
     }
 
-    fn caller(&self, number: u64) -> Caller {
+    pub(super) fn caller(&self, number: u64) -> Caller {
         Caller { size_max: usize::MAX, ..caller(&GROUP.into(), number, &self.image) }
     }
 
     /// Lets a member join. One that joins again gives up its partitions, and takes those of its
     /// target that are free.
-    fn join(&mut self, join: Join, number: u64) {
+    pub(super) fn join(&mut self, join: Join, number: u64) {
         let reply = self.call(join(self.caller(number), &[TOPIC.into()]));
         if let Some(Reply::ShareHeartbeat(Ok(reply))) = reply
             && !reply.work.initialize.is_empty()
@@ -111,7 +122,7 @@ impl Host {
     }
 
     /// Returns the number of partitions that each member owns.
-    fn owned_counts(&self) -> Vec<usize> {
+    pub(super) fn owned_counts(&self) -> Vec<usize> {
         let group = self.coordinator.stored().group(&GROUP.into()).expect("the group exists");
         let consumers = group.consumer.iter().flat_map(|it| it.current.values());
         let share_assignments = group.share().into_iter().flat_map(|it| it.current.values());

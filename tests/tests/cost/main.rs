@@ -16,6 +16,7 @@ mod attacks;
 mod fixture;
 mod footprints;
 mod group_growth;
+mod group_writes;
 mod heap;
 mod hot_paths;
 mod items;

@@ -1,6 +1,7 @@
 """The dimensions of a broker's groups."""
 
 import base64
+import struct
 import time
 import uuid
 
@@ -35,8 +36,36 @@ class Groups(Dimension):
             requests.with_retries(lambda: requests.commit(self.connection, [f"group-{number}" for number in chunk], BUSY, 0))
 
 
+def offsets_topic_bytes(broker):
+    """Returns the size of the batches in `__consumer_offsets`. A preallocated segment ends in zeros, which do not count."""
+    total = 0
+    for segment in broker.settings["log.dirs"].glob("__consumer_offsets-*/*.log"):
+        content = segment.read_bytes()
+        end = 0
+        # A batch begins with its offset, and the length of its rest.
+        while end + 12 <= len(content) and (rest := struct.unpack_from(">i", content, end + 8)[0]) > 0:
+            end += 12 + rest
+        total += end
+    return total
+
+
+def rebalance(name, make):
+    """Returns the probe of a single change, which also reports the growth of `__consumer_offsets`."""
+    change = probes.change(name, make, times=1)
+
+    def probe(state):
+        before = offsets_topic_bytes(state.broker)
+        costs = change(state)
+        return costs | {f"{name}, KB of records": (offsets_topic_bytes(state.broker) - before) / 1e3}
+
+    return probe
+
+
 class Members(Dimension):
-    """Each size has a new group of the consumer protocol (KIP-848), with two partitions for each member."""
+    """Each size has a new group of the consumer protocol (KIP-848), with two partitions for each member.
+
+    The members send their heartbeats one after the other, so they share no sync. One more member includes a round of them.
+    """
 
     unit = "members"
     smallest = 64, 1
@@ -56,11 +85,18 @@ class Members(Dimension):
             raise requests.NotReady("the new partitions are missing")
 
     def form(self):
-        group = new_name()
-        wire.await_coordinator(self.broker.port, group)
-        self.members = [Member(self.broker.port, group, number) for number in range(self.size)]
+        self.group = new_name()
+        wire.await_coordinator(self.broker.port, self.group)
+        self.members = [Member(self.broker.port, self.group, number) for number in range(self.size)]
         for member in self.members:
             self.trial.cleanup.enter_context(member.connection)
+        requests.with_retries(self.beat_all)
+
+    def add_member(self):
+        member = Member(self.broker.port, self.group, self.size)
+        self.trial.cleanup.enter_context(member.connection)
+        self.members.append(member)
+        member.heartbeat()
         requests.with_retries(self.beat_all)
 
     def beat_all(self):
@@ -68,7 +104,8 @@ class Members(Dimension):
         for member in self.members:
             while member.heartbeat():
                 pass
-        if any(sum(map(len, member.places.values())) != 2 for member in self.members):
+        owned = [sum(map(len, member.places.values())) for member in self.members]
+        if sum(owned) != 2 * self.size or max(owned) > min(owned) + 1:
             # Kafka assigns at most once a second, so faster rounds would only add heartbeats.
             time.sleep(fixed(1, 0.1))
             raise requests.NotReady("the group does not settle")
@@ -77,7 +114,7 @@ class Members(Dimension):
         self.members[0].heartbeat()
         requests.check(self.members[0].error, "send a heartbeat")
 
-    probes = [probes.change("form the group", form, times=1), probes.request("one heartbeat", beat)]
+    probes = [rebalance("form the group", form), probes.request("one heartbeat", beat), rebalance("one more member", add_member)]
 
 
 class ShareGroups(Dimension):

@@ -10,11 +10,16 @@ use std::time::Duration;
 
 use crate::machine::Instant;
 
-/// The size up to which a group never waits.
+/// The size up to which a group never waits, and all its members move to each new epoch.
 const SMALL_MEMBERS_MAX: usize = 32;
 /// The wait for each member of a larger group. It gives the assignments of each group about the
 /// same small share of a processor.
 const WAIT_PER_MEMBER: Duration = Duration::from_millis(2);
+
+/// Returns whether a group with this number of members is large.
+pub(super) fn is_large(members: usize) -> bool {
+    members > SMALL_MEMBERS_MAX
+}
 
 /// The time of a group's last assignment. It is soft state, so a new coordinator assigns at once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -27,7 +32,7 @@ impl AssignmentInterval {
         let wait = WAIT_PER_MEMBER.saturating_mul(u32::try_from(members).unwrap_or(u32::MAX));
         let left = wait.min(interval).saturating_sub(now.since(self.0?));
         // Clients count whole milliseconds, and must not return too early.
-        (members > SMALL_MEMBERS_MAX && !left.is_zero()).then(|| left + Duration::from_millis(1))
+        (is_large(members) && !left.is_zero()).then(|| left + Duration::from_millis(1))
     }
 
     /// Records that the group has computed its targets.

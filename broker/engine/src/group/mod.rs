@@ -91,6 +91,7 @@ mod join;
 mod leave;
 mod machine;
 mod member;
+mod member_epoch;
 mod members;
 mod messages;
 mod multi_map;

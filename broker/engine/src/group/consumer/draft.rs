@@ -136,6 +136,11 @@ impl<'a> Draft<'a> {
 
     /// Moves a member one step towards its target.
     pub(super) fn reconcile(&mut self, id: &MemberId, owned: Option<&PartitionSet>) {
+        let current = self.current(id);
+        let members = self.members.len();
+        if reconcile::keeps_epoch(&self.members[id], &current, self.targets.get(id), members) {
+            return;
+        }
         let nothing = PartitionSet::new();
         let target = self.targets.get(id).unwrap_or(&nothing);
         let goal = Goal { epoch: self.assignment_epoch, target };
@@ -144,7 +149,6 @@ impl<'a> Draft<'a> {
             let mut owners = self.before.owners(*partition);
             owners.any(|owner| owner != id && self.current.contains_key(owner))
         };
-        let current = self.current(id);
         if let Some(next) = reconcile::next(&current, goal, owned, is_taken) {
             debug_assert!(
                 next.assigned.keys().all(|partition| {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::reconcile::keeps_epoch;
 use super::subscriptions::Subscriptions;
 use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
@@ -80,19 +81,19 @@ impl ConsumerGroup {
 
     /// Returns the state of the group.
     pub fn state(&self) -> ConsumerGroupState {
-        let is_reconciled = |id: &MemberId| {
-            let current = self.current.get(id);
+        let is_reconciled = |(id, member): (&MemberId, &Subscription)| {
+            let Some(current) = self.current.get(id) else { return false };
             let target = self.targets.get(id);
-            current.is_some_and(|current| {
-                current.epoch == self.assignment_epoch
-                    && current.revoking.is_empty()
-                    && current.assigned.len() == target.map_or(0, PartitionSet::len)
-            })
+            if current.epoch != self.assignment_epoch {
+                return keeps_epoch(member, current, target, self.members.len());
+            }
+            current.revoking.is_empty()
+                && current.assigned.len() == target.map_or(0, PartitionSet::len)
         };
         match () {
             () if self.members.is_empty() => ConsumerGroupState::Empty,
             () if self.epoch.epoch > self.assignment_epoch => ConsumerGroupState::Assigning,
-            () if !self.members.keys().all(is_reconciled) => ConsumerGroupState::Reconciling,
+            () if !self.members.iter().all(is_reconciled) => ConsumerGroupState::Reconciling,
             () => ConsumerGroupState::Stable,
         }
     }

@@ -35,7 +35,8 @@
 //! next heartbeat does the rest.
 //!
 //! Only an assignment visits all members, and a large group batches its assignments
-//! (`assignment_interval`).
+//! (`assignment_interval`). Its members also keep their epochs while their targets stay the same
+//! (`member_epoch`).
 
 mod assignors;
 mod classic;

@@ -1,7 +1,8 @@
 //! Reconciliation (KIP-848): the next step from a member's current assignment to its target.
 
 use super::{PartitionSet, TopicIdPartition};
-use crate::group::records::{Current, MemberState};
+use crate::group::member_epoch;
+use crate::group::records::{Current, MemberState, Subscription};
 
 /// The target of a member.
 #[derive(Clone, Copy)]
@@ -10,6 +11,21 @@ pub(super) struct Goal<'a> {
     pub(super) epoch: i32,
     /// The partitions that the member should own.
     pub(super) target: &'a PartitionSet,
+}
+
+/// Returns whether a member needs no step, even if its epoch is older than the assignment epoch.
+/// `members` is the size of its group.
+pub(super) fn keeps_epoch(
+    member: &Subscription,
+    current: &Current,
+    target: Option<&PartitionSet>,
+    members: usize,
+) -> bool {
+    // A classic member is told to rejoin until it has the group epoch.
+    member.classic.is_none()
+        && member_epoch::may_keep(current.epoch, members)
+        && current.state == MemberState::Stable
+        && current.assigned.keys().eq(target.into_iter().flatten())
 }
 
 /// Returns a member's next state, or `None` if it does not change. `owned` contains the partitions

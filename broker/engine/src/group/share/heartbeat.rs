@@ -13,6 +13,7 @@ use super::partitions::{StateWork, Topics};
 use super::{MEMBER_ID_MAX, Share, assignor, candidates, listed, next_epoch};
 use crate::group::group_types::{Caller, fingerprint, not_of_type, too_large};
 use crate::group::machine::Coordinator;
+use crate::group::member_epoch;
 use crate::group::roster::{Draft, Entry};
 use crate::group::size::check_items;
 use crate::group::timers::Timer;
@@ -114,7 +115,9 @@ impl Coordinator {
             (StateWork { epoch: draft.epoch(), ..StateWork::default() }, false)
         };
         let assigned = draft.targets.get(member).cloned().unwrap_or_default().topic_partitions;
-        let member_epoch = draft.assignment_epoch();
+        let keeps_epoch = (epoch, &assigned) == (before.member_epoch, &before.assigned_partitions)
+            && member_epoch::may_keep(epoch, draft.members.len());
+        let member_epoch = if keeps_epoch { epoch } else { draft.assignment_epoch() };
         if (member_epoch, &assigned) != (before.member_epoch, &before.assigned_partitions) {
             // The member knows the epoch that it has sent, even if it has missed the last one.
             let current = ShareCurrentValue {

@@ -88,8 +88,9 @@ const UNRELEASED: i8 = 3;
 impl StreamsGroup {
     /// Returns Kafka's name for its state.
     pub fn state(&self) -> &'static str {
-        let is_settled = |current: &StreamsCurrentValue| {
+        let is_settled = |(id, current): (&MemberId, &StreamsCurrentValue)| {
             (current.state, current.member_epoch) == (STABLE, self.assignment_epoch())
+                || reconcile::keeps_epoch(current, self.targets.get(id), self.members.len())
         };
         match () {
             () if self.members.is_empty() => "Empty",
@@ -97,7 +98,7 @@ impl StreamsGroup {
                 "NotReady"
             }
             () if self.epoch() > self.assignment_epoch() => "Assigning",
-            () if self.current.values().all(is_settled) => "Stable",
+            () if self.current.iter().all(is_settled) => "Stable",
             () => "Reconciling",
         }
     }

@@ -4,9 +4,11 @@
 use std::collections::BTreeMap;
 
 use protocol::coordinator::queues::{OwnedTasks, StreamsCurrentValue};
+use protocol::messages::streams::Assignment;
 
 use super::{ACTIVE, Roles, STABLE, Streams, Task, UNRELEASED, UNREVOKED, roles, task_ids};
 use crate::group::ids::MemberId;
+use crate::group::member_epoch;
 use crate::group::roster::Draft;
 
 /// Returns the tasks that a member is to keep, and those that it has to revoke.
@@ -40,6 +42,18 @@ pub(super) fn owned_since(current: &StreamsCurrentValue) -> BTreeMap<Task, i32> 
     .collect()
 }
 
+/// Returns whether a member needs no step, even if its epoch is older than the assignment epoch.
+/// `members` is the size of its group.
+pub(super) fn keeps_epoch(
+    current: &StreamsCurrentValue,
+    target: Option<&Assignment>,
+    members: usize,
+) -> bool {
+    member_epoch::may_keep(current.member_epoch, members)
+        && current.state == STABLE
+        && owned(current)[0] == target.map(roles).unwrap_or_default()
+}
+
 /// Returns the next assignment of a member. `reported` has its tasks, if it has listed them.
 pub(super) fn next(
     group: &Draft<'_, Streams>,
@@ -47,6 +61,9 @@ pub(super) fn next(
     current: &StreamsCurrentValue,
     reported: Option<&Roles>,
 ) -> StreamsCurrentValue {
+    if keeps_epoch(current, group.targets.get(id), group.members.len()) {
+        return current.clone();
+    }
     let [assigned, revoking] = owned(current);
     // The member may not have noticed yet that a task has changed its role.
     let still_has = |tasks: &Roles| {
