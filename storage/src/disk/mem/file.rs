@@ -111,6 +111,7 @@ impl DiskFile for MemFile {
                 return Err(eio());
             }
             Self::write(inode, parts, at, len);
+            state.bytes_written += len as u64;
             Ok(())
         })
     }

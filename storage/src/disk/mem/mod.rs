@@ -77,6 +77,7 @@ struct DiskState {
     /// The number of times that the page cache was emptied.
     evictions: u64,
     bytes_read: u64,
+    bytes_written: u64,
     read_latency: Duration,
     sync_latency: Duration,
     /// The time that the device took since the last [`MemDisk::take_elapsed`].
@@ -135,6 +136,11 @@ impl MemDisk {
     /// Returns the number of bytes that were read so far, including those from the page cache.
     pub fn bytes_read(&self) -> u64 {
         self.state().bytes_read
+    }
+
+    /// Returns the number of bytes that were written so far, except through maps.
+    pub fn bytes_written(&self) -> u64 {
+        self.state().bytes_written
     }
 
     /// Simulates a power cut and a restart: the seed determines which unsynced data survives. Open

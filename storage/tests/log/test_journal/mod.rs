@@ -1,6 +1,7 @@
 //! The journal: logs that share it are written, truncated, compacted and recreated, and the power
 //! fails at every step.
 
+mod amplification;
 mod copies;
 mod erasure;
 
