@@ -17,7 +17,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use engine::partition::Following;
-use platform::{RunDelay, Tasks};
+use platform::Tasks;
 use storage::journal::Journaled;
 use storage::log::SyncError;
 use tokio::sync::oneshot;
@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep_until};
 use tracing::warn;
 
 use super::flush_queue::{FlushQueue, SyncRequest};
-use super::saturation::Bottleneck;
+use super::saturation::{Bottleneck, BottleneckMeter};
 use crate::logs::Partitions;
 use crate::logs::dirs::{Journal, LogDir, LogDirId};
 use crate::logs::hosted::HostedPartition;
@@ -97,21 +97,21 @@ impl Flusher {
     }
 
     async fn run_flushes(&self) {
-        let mut run_delay = RunDelay::of_this_thread(&self.partitions.node.platform.workers);
+        let mut meter = BottleneckMeter::of_this_thread(&self.partitions.node.platform.workers);
         while let Some(request) = self.dir().syncs.next_flush().await {
             let began = Instant::now();
             request.hosted.begin_sync();
             self.flush(&request.hosted).await;
-            self.queue().finish(request, Bottleneck::of(began.elapsed(), run_delay.take()));
+            self.queue().finish(request, meter.record(began));
         }
     }
 
     async fn run_journal(&self) {
-        let mut run_delay = RunDelay::of_this_thread(&self.partitions.node.platform.workers);
+        let mut meter = BottleneckMeter::of_this_thread(&self.partitions.node.platform.workers);
         let mut throttled_until = Instant::now();
         while let Some(requests) = self.dir().syncs.next_batch().await {
             let began = Instant::now();
-            self.write_journal(requests, &mut run_delay).await;
+            self.write_journal(requests, &mut meter).await;
             if began.elapsed() >= STALL {
                 throttled_until = began + THROTTLED_FOR;
             }
@@ -126,7 +126,7 @@ impl Flusher {
 
     /// Makes the small appends durable with one sync, and passes the other requests to the segment
     /// flushers.
-    async fn write_journal(&self, requests: Vec<SyncRequest>, run_delay: &mut RunDelay) {
+    async fn write_journal(&self, requests: Vec<SyncRequest>, meter: &mut BottleneckMeter) {
         let began = Instant::now();
         // The two lists have the same order.
         let mut journaled_requests = Vec::new();
@@ -169,7 +169,7 @@ impl Flusher {
             journaled_requests.len(),
             "a request without a result would never be synced"
         );
-        let bottleneck = Bottleneck::of(began.elapsed(), run_delay.take());
+        let bottleneck = meter.record(began);
         self.acknowledge(journaled_requests.into_iter().zip(results), bottleneck);
         self.dir().syncs.checkpoints_wanted.notify_one();
     }

@@ -3,11 +3,17 @@
 
 use std::time::Duration;
 
+use platform::{RunDelay, Workers};
 use protocol::disk_saturation::DiskSaturation;
 use tokio::time::Instant;
 
 /// The time constant of the moving average.
 const WINDOW: Duration = Duration::from_secs(10);
+
+/// The minimum time between two readings of a flusher's run delay. It is shorter than a
+/// [slow sync](DiskSaturation::SLOW_SYNC), so each of those ends with a reading.
+const READING_INTERVAL: Duration = Duration::from_millis(10);
+const _: () = assert!(READING_INTERVAL.as_nanos() < DiskSaturation::SLOW_SYNC.as_nanos());
 
 /// The resource for which a flusher has mostly waited during a sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,10 +23,46 @@ pub(super) enum Bottleneck {
 }
 
 impl Bottleneck {
-    /// Classifies a sync that took `elapsed`. `run_delay` is the time for which its thread has
-    /// waited for a processor, during the sync and before it could begin.
-    pub(super) fn of(elapsed: Duration, run_delay: Duration) -> Self {
+    /// Classifies syncs that took `elapsed`. `run_delay` is the time for which their thread has
+    /// waited for a processor, during them and before they could begin.
+    fn of(elapsed: Duration, run_delay: Duration) -> Self {
         if run_delay > elapsed / 2 { Self::Processor } else { Self::Disk }
+    }
+}
+
+/// Determines the bottleneck of one flusher. Reading the run delay takes a system call, so quick
+/// syncs share a reading.
+#[derive(Debug)]
+pub(super) struct BottleneckMeter {
+    run_delay: RunDelay,
+    read_at: Instant,
+    /// The duration of all syncs since `read_at`.
+    syncing: Duration,
+    /// The result of the last reading.
+    bottleneck: Bottleneck,
+}
+
+impl BottleneckMeter {
+    /// Begins to measure the calling thread.
+    pub(super) fn of_this_thread(workers: &Workers) -> Self {
+        Self {
+            run_delay: RunDelay::of_this_thread(workers),
+            read_at: Instant::now(),
+            syncing: Duration::ZERO,
+            bottleneck: Bottleneck::Disk,
+        }
+    }
+
+    /// Records a sync that has just ended, and returns the bottleneck of the recent ones.
+    pub(super) fn record(&mut self, began: Instant) -> Bottleneck {
+        let now = Instant::now();
+        self.syncing += now - began;
+        if now - self.read_at >= READING_INTERVAL {
+            self.bottleneck = Bottleneck::of(self.syncing, self.run_delay.take());
+            self.read_at = now;
+            self.syncing = Duration::ZERO;
+        }
+        self.bottleneck
     }
 }
 
