@@ -24,7 +24,7 @@ pub(super) fn correct(
         header.max_timestamp = seen.max_timestamp;
     }
     if target.0 != header.compression() {
-        return recompressed(&batch, header, target, rules);
+        return recompressed(&batch, seen, header, target, rules);
     }
     if header == *batch.header() { Ok(batch) } else { Ok(patch::with_header(&batch, header)) }
 }
@@ -32,12 +32,16 @@ pub(super) fn correct(
 /// Compresses the records with another codec.
 fn recompressed(
     batch: &RecordBatch,
+    seen: &Summary,
     mut header: BatchHeader,
     target: (Compression, Option<i32>),
     rules: &Rules,
 ) -> Result<RecordBatch, Rejected> {
     let capacity = rules.max_batch_size.saturating_sub(HEADER_LEN);
-    let compressed = recompress(header.compression(), &batch.stored_records(), target, capacity);
+    let compressed = match &seen.walked.decompressed {
+        Some(records) => recompress(Compression::None, records, target, capacity),
+        None => recompress(header.compression(), &batch.stored_records(), target, capacity),
+    };
     let compressed = compressed.map_err(|error| match error {
         CompressionError::TooLarge { .. } => rejected(
             ErrorCode::MessageTooLarge,

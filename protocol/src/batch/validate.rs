@@ -31,8 +31,9 @@
 //!
 //! # Cost
 //!
-//! Compressed records are decompressed incrementally, and compressed again in the same way if the
-//! topic has another codec. So memory use depends on the stored size, not on the uncompressed size.
+//! A small batch is decompressed once, even if the topic has another codec. A large one is
+//! decompressed incrementally, and a second time to compress it again. So memory use depends on the
+//! stored size, not on the uncompressed size.
 //! [`Rules::decompressed_len_max`] limits the time that this takes.
 
 use bytes::Bytes;
@@ -43,7 +44,7 @@ use super::correct::correct;
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 use super::message_set;
-use super::walk::Step;
+use super::walk::{Step, Walked};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
@@ -161,7 +162,7 @@ pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
     batch.verify_crc().map_err(|error| rejected(ErrorCode::CorruptMessage, error.to_string()))?;
     check_header(batch.header())?;
     let seen = inspect(&batch, rules)?;
-    let decompressed_len = seen.decompressed_len.max(converted_len);
+    let decompressed_len = seen.walked.decompressed_len.max(converted_len);
     Ok(Valid { decompressed_len, batch: correct(batch, &seen, rules)? })
 }
 
@@ -268,7 +269,7 @@ fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {
 pub(super) struct Summary {
     pub(super) max_timestamp: TimestampMs,
     pub(super) offsets_consecutive: bool,
-    decompressed_len: usize,
+    pub(super) walked: Walked,
 }
 
 /// Reads all records and checks them against the rules.
@@ -279,9 +280,9 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     let mut seen = Summary {
         max_timestamp: TimestampMs::NONE,
         offsets_consecutive: true,
-        decompressed_len: 0,
+        walked: Walked::default(),
     };
-    let walked = batch.walk(
+    let walked = batch.walk_and_keep(
         rules.decompressed_len_max,
         #[inline(always)]
         |step| {
@@ -299,7 +300,7 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
             }
         },
     );
-    seen.decompressed_len = walked.map_err(|error| match error {
+    seen.walked = walked.map_err(|error| match error {
         BatchError::Compression(CompressionError::TooLarge { limit, .. }) => {
             exceeds_decompression_limit(limit)
         }

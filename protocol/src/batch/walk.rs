@@ -2,12 +2,12 @@
 //!
 //! A broker walks over each batch that it accepts, so that later readers never find an invalid
 //! record, a wrong count or a wrong offset, which would permanently stop a consumer. Compressed
-//! records are decompressed incrementally through a small buffer, so a decompression bomb costs
-//! only the time that it takes to reach the size limit, and little memory.
+//! records of more than a megabyte are decompressed incrementally through a small buffer, so a
+//! decompression bomb costs only the time that it takes to reach the size limit, and little memory.
 
 use std::io::Read;
 
-use super::compression::{self, Compression, CompressionError};
+use super::compression::{self, Compression, CompressionError, one_shot};
 use super::error::{BatchError, RecordProblem};
 use super::{HEADER_LEN, RawRecord, RecordBatch, TimestampType};
 use crate::ids::{Offset, TimestampMs};
@@ -29,6 +29,15 @@ pub struct Step {
     pub has_key: bool,
     /// The uncompressed size without the length field; 0 if the batch is not compressed.
     pub decompressed_len: usize,
+}
+
+/// The result of a walk.
+#[derive(Default)]
+pub(super) struct Walked {
+    /// The number of bytes that were decompressed.
+    pub(super) decompressed_len: usize,
+    /// The decompressed records, if they were small enough to be decompressed at once.
+    pub(super) decompressed: Option<Vec<u8>>,
 }
 
 /// The number of bytes of a field that a [`Preview`] has.
@@ -100,13 +109,28 @@ impl RecordBatch {
     /// from the header's count, or if they decompress to more than `limit` bytes. Returns the
     /// number of decompressed bytes.
     pub fn walk(&self, limit: usize, visit: impl FnMut(Step)) -> Result<usize, BatchError> {
+        Ok(self.walk_and_keep(limit, visit)?.decompressed_len)
+    }
+
+    /// Like [`Self::walk`], but also returns the records if it has them in one buffer.
+    pub(super) fn walk_and_keep(
+        &self,
+        limit: usize,
+        visit: impl FnMut(Step),
+    ) -> Result<Walked, BatchError> {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
         let count = self.header().record_count;
         match self.header().compression() {
-            Compression::None => walk_uncompressed(stored, count, visit).map(|()| 0),
+            Compression::None => {
+                walk_uncompressed(stored, count, visit).map(|()| Walked::default())
+            }
             codec => {
-                let mut decompressed = Decompressor::new(codec, stored, limit)?;
-                walk(&mut decompressed, count, visit).map(|()| limit - decompressed.left)
+                let mut input = Decompressor::new(codec, stored, limit)?;
+                walk(&mut input, count, visit)?;
+                Ok(Walked {
+                    decompressed_len: limit - input.left,
+                    decompressed: input.reader.is_none().then_some(input.chunk),
+                })
             }
         }
     }
@@ -326,9 +350,10 @@ impl<I: Input> Input for Body<'_, I> {
     }
 }
 
-/// Records that are decompressed incrementally.
+/// Records that are decompressed incrementally, or at once if they are small.
 struct Decompressor<'a> {
-    reader: Box<dyn Read + 'a>,
+    /// The source of further chunks, or `None` if the first chunk has all records.
+    reader: Option<Box<dyn Read + 'a>>,
     codec: Compression,
     chunk: Vec<u8>,
     /// The number of bytes of the chunk that have been read.
@@ -340,17 +365,22 @@ struct Decompressor<'a> {
 
 impl<'a> Decompressor<'a> {
     fn new(codec: Compression, stored: &'a [u8], limit: usize) -> Result<Self, BatchError> {
+        if let Some(chunk) = one_shot::decompress(codec, stored, limit) {
+            let left = limit - chunk.len();
+            return Ok(Self { reader: None, codec, chunk, read: 0, left, limit });
+        }
         compression::check_blocks(codec, stored, limit)?;
         let reader = compression::reader(codec, stored)
             .map_err(|error| compression::damaged(codec, error))?;
-        Ok(Self { reader, codec, chunk: Vec::new(), read: 0, left: limit, limit })
+        Ok(Self { reader: Some(reader), codec, chunk: Vec::new(), read: 0, left: limit, limit })
     }
 
     /// Decompresses the next chunk. Returns false at the end.
     fn refill(&mut self) -> Result<bool, Stop> {
+        let Some(reader) = &mut self.reader else { return Ok(false) };
         self.chunk.resize(CHUNK_LEN, 0);
         let len = loop {
-            match self.reader.read(&mut self.chunk) {
+            match reader.read(&mut self.chunk) {
                 Ok(len) => break len,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
                 Err(error) => {

@@ -18,12 +18,21 @@ use crate::logs::hosted::HostedTopic;
 /// thread: about 20 ms of work.
 pub(super) const INLINE_DECOMPRESSION_MAX: usize = 16 << 20;
 
+/// The highest level of zstd at which a connection's own thread compresses. It is the default.
+const INLINE_ZSTD_LEVEL_MAX: i32 = 3;
+
+/// The number of decompressed bytes that take as long as compressing one byte at that level.
+const ZSTD_COST_PER_BYTE: usize = 4;
+
+/// The least that compressing a batch takes from the budget, because a request may have thousands
+/// of tiny batches.
+const ZSTD_COST_MIN: usize = 64 << 10;
+
 /// The records that a client has sent to a partition.
 pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
-    /// Records that are too large to decompress on the connection's own thread, or that must be
-    /// recompressed.
+    /// Records that are too slow to decompress or to compress on the connection's own thread.
     Deferred(Bytes, Rules),
 }
 
@@ -84,9 +93,9 @@ impl From<Rejected> for PartitionError {
 }
 
 impl Records {
-    /// Validates the records now if they decompress to at most `budget` bytes, and otherwise defers
-    /// the validation. `budget` is the number of bytes that the request may still decompress on
-    /// this thread.
+    /// Validates the records now if that fits into `budget`, and otherwise defers the validation.
+    /// `budget` is the number of bytes that the request may still decompress on this thread.
+    /// Compression with zstd counts against it too.
     pub(super) fn validate_inline(
         bytes: Bytes,
         rules: Rules,
@@ -97,18 +106,28 @@ impl Records {
             // request may have many partitions.
             return Ok(Self::Deferred(bytes, rules));
         }
-        if needs_slow_codec(&bytes, &rules) {
+        let (cost_per_byte, cost_min) = match rules.compression {
+            Some((codec, _)) if codec_of(&bytes) == Some(codec) => (1, 0),
+            None | Some((Compression::None | Compression::Snappy | Compression::Lz4, _)) => (1, 0),
+            Some((Compression::Zstd, None | Some(..=INLINE_ZSTD_LEVEL_MAX))) => {
+                (ZSTD_COST_PER_BYTE, ZSTD_COST_MIN.max(bytes.len() * ZSTD_COST_PER_BYTE))
+            }
+            // These may compress only a few megabytes a second.
+            Some((Compression::Gzip | Compression::Zstd, _)) => {
+                return Ok(Self::Deferred(bytes, rules));
+            }
+        };
+        if cost_min > *budget {
             return Ok(Self::Deferred(bytes, rules));
         }
-        let inline_rules =
-            Rules { decompressed_len_max: rules.decompressed_len_max.min(*budget), ..rules };
-        match produced(bytes.clone(), &inline_rules) {
+        let len_max = rules.decompressed_len_max.min(*budget / cost_per_byte);
+        match produced(bytes.clone(), &Rules { decompressed_len_max: len_max, ..rules }) {
             Ok(Valid { batch, decompressed_len }) => {
-                *budget -= decompressed_len;
+                *budget -= cost_min.max(decompressed_len * cost_per_byte);
                 Ok(Self::Valid(batch))
             }
             Err(rejected)
-                if rejected.exceeds_decompression_limit && *budget < rules.decompressed_len_max =>
+                if rejected.exceeds_decompression_limit && len_max < rules.decompressed_len_max =>
             {
                 // The budget is spent. The remaining records of the request are deferred too.
                 *budget = 0;
@@ -157,15 +176,6 @@ fn codec_of(bytes: &Bytes) -> Option<Compression> {
     Some(batches(bytes.clone()).next()?.ok()?.header().compression())
 }
 
-/// Returns whether the topic stores the records with another codec, which may compress only a few
-/// megabytes a second.
-fn needs_slow_codec(bytes: &Bytes, rules: &Rules) -> bool {
-    let Some((codec @ (Compression::Gzip | Compression::Zstd), _)) = rules.compression else {
-        return false;
-    };
-    codec_of(bytes) != Some(codec)
-}
-
 #[cfg(test)]
 mod tests {
     use protocol::batch::{BatchBuilder, BatchOptions};
@@ -174,7 +184,11 @@ mod tests {
     use super::*;
 
     fn compressed(len: usize) -> Bytes {
-        let options = BatchOptions { compression: Compression::Zstd, ..BatchOptions::default() };
+        zeros(Compression::Zstd, len)
+    }
+
+    fn zeros(compression: Compression, len: usize) -> Bytes {
+        let options = BatchOptions { compression, ..BatchOptions::default() };
         let mut builder = BatchBuilder::new(options);
         builder.append(TimestampMs(0), None, Some(&vec![0; len]), &[]);
         builder.build(Offset::ZERO).expect("zeros compress well").into_bytes()
@@ -191,6 +205,35 @@ mod tests {
         assert!(!second.is_validated(), "together they are more than a megabyte");
         assert!(!read(1000).is_validated());
         assert!(second.into_batch().is_ok());
+    }
+
+    #[test]
+    fn only_fast_compression_runs_inline_and_counts_against_the_budget() {
+        use Compression::{Gzip, Lz4, Zstd};
+        // The batch's codec and size, the topic's codec, and how many of 20 batches run inline.
+        let cases = [
+            (Compression::None, 500, (Zstd, Some(3)), 16),
+            (Compression::None, 100_000, (Zstd, None), 2),
+            (Compression::None, 300_000, (Zstd, Some(-1)), 0),
+            (Gzip, 100_000, (Zstd, Some(3)), 2),
+            (Compression::None, 500, (Zstd, Some(4)), 0),
+            (Compression::None, 500, (Gzip, None), 0),
+            (Compression::None, 500, (Lz4, None), 20),
+            (Zstd, 500, (Zstd, Some(19)), 20),
+        ];
+        for (codec, len, target, expected) in cases {
+            let rules = Rules { compression: Some(target), ..Rules::at(TimestampMs(0)) };
+            let bytes = zeros(codec, len);
+            let mut budget = 1 << 20;
+            let mut inline_count = 0;
+            for _ in 0..20 {
+                let records =
+                    Records::validate_inline(bytes.clone(), rules, &mut budget).expect("valid");
+                inline_count += usize::from(records.is_validated());
+                assert_eq!(records.into_batch().expect("valid").header().compression(), target.0);
+            }
+            assert_eq!(inline_count, expected, "{len} bytes from {codec:?} to {target:?}");
+        }
     }
 
     /// Regression: a request could repeat a decompression bomb with an invalid record, and each was

@@ -10,13 +10,24 @@
 //!
 //! A few kilobytes can decompress to terabytes. So decompression always has a limit, and memory
 //! only grows with the actual output, never with the size that a header declares.
+//!
+//! Most batches are small, and cost less than the creation of a codec's context. They are processed
+//! at once, with contexts from a bounded pool. Large batches are streamed, with a new context.
+
+mod contexts;
+mod encoders;
+pub(super) mod one_shot;
+mod snappy;
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
 
-use zstd::zstd_safe::CParameter;
-
 use bytes::Bytes;
+use zstd::zstd_safe::CCtx;
+
+use self::contexts::Contexts;
+use self::encoders::{compress_gzip, compress_zstd, configure_zstd, gzip_level};
+use self::snappy::{SnappyReader, compress_snappy};
 
 /// The compression of a batch's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
@@ -107,10 +118,11 @@ pub fn compress(
     mut data: &[u8],
 ) -> Result<Vec<u8>, CompressionError> {
     let compressed = match codec {
-        // One-shot compression stores the uncompressed size in the frame, so that readers allocate
-        // no more memory than they need.
+        Compression::Gzip => {
+            Contexts::with(|kept| compress_gzip(&mut kept.gzip_encoder, level, data))
+        }
         Compression::Zstd => {
-            zstd::bulk::compress(data, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL))
+            Contexts::with(|kept| compress_zstd(&mut kept.zstd_encoder, level, data))
         }
         codec => {
             let out = Vec::with_capacity(data.len() / 2);
@@ -120,14 +132,22 @@ pub fn compress(
     compressed.map_err(|error| damaged(codec, error))
 }
 
-/// Decompresses `data` and compresses it again with `codec` and `level`, incrementally. Memory is
-/// only used for the output, up to `limit` bytes.
+/// Decompresses `data` and compresses it again with `codec` and `level`, incrementally. Fails if
+/// the output exceeds `limit` bytes. Memory does not grow with the decompressed size of `data`.
 pub fn recompress(
     from: Compression,
     data: &[u8],
     (codec, level): (Compression, Option<i32>),
     limit: usize,
 ) -> Result<Vec<u8>, CompressionError> {
+    // These encoders are expensive to create, and only those for whole inputs are reused.
+    if from == Compression::None && matches!(codec, Compression::Gzip | Compression::Zstd) {
+        let compressed = compress(codec, level, data)?;
+        if compressed.len() > limit {
+            return Err(CompressionError::TooLarge { codec, limit });
+        }
+        return Ok(compressed);
+    }
     let mut input = reader(from, data).map_err(|error| damaged(from, error))?;
     let is_full = Cell::new(false);
     let out = Bounded { out: Vec::new(), limit, is_full: &is_full };
@@ -173,6 +193,9 @@ pub fn decompress(
         } else {
             Ok(data.clone())
         };
+    }
+    if let Some(decompressed) = one_shot::decompress(codec, data, limit) {
+        return Ok(decompressed.into());
     }
     check_blocks(codec, data, limit)?;
     let failed = |error: io::Error| damaged(codec, error);
@@ -241,13 +264,6 @@ pub(super) fn damaged(codec: Compression, error: impl std::fmt::Display) -> Comp
     CompressionError::Damaged { codec, problem: error.to_string() }
 }
 
-/// The highest level of zstd whose tables are small by default.
-const ZSTD_SMALL_LEVEL_MAX: i32 = 9;
-/// The sizes of the tables for higher levels, as powers of two: about 16 MB in total. Level 22
-/// would take 640 MB for input of any size.
-const ZSTD_LIMITS: [CParameter; 3] =
-    [CParameter::WindowLog(21), CParameter::HashLog(20), CParameter::ChainLog(21)];
-
 fn compress_stream<W: Write>(
     codec: Compression,
     level: Option<i32>,
@@ -257,9 +273,7 @@ fn compress_stream<W: Write>(
     match codec {
         Compression::None => io::copy(input, &mut out).map(|_| out),
         Compression::Gzip => {
-            let level = level.and_then(|level| u32::try_from(level).ok()).filter(|one| *one <= 9);
-            let level = level.map_or_else(flate2::Compression::default, flate2::Compression::new);
-            let mut encoder = flate2::write::GzEncoder::new(out, level);
+            let mut encoder = flate2::write::GzEncoder::new(out, gzip_level(level));
             io::copy(input, &mut encoder)?;
             encoder.finish()
         }
@@ -273,11 +287,9 @@ fn compress_stream<W: Write>(
             Ok(encoder.finish()?)
         }
         Compression::Zstd => {
-            let level = level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL);
-            let mut encoder = zstd::stream::Encoder::new(out, level)?;
-            if level > ZSTD_SMALL_LEVEL_MAX {
-                ZSTD_LIMITS.into_iter().try_for_each(|limit| encoder.set_parameter(limit))?;
-            }
+            let mut context = CCtx::create();
+            configure_zstd(&mut context, level)?;
+            let mut encoder = zstd::stream::Encoder::with_context(out, &mut context);
             io::copy(input, &mut encoder)?;
             encoder.finish()
         }
@@ -293,106 +305,8 @@ fn ends_with_end_mark(data: &[u8]) -> bool {
     frame.is_some_and(|frame| frame.ends_with(&END_MARK))
 }
 
-/// The magic bytes of the xerial format. Two version numbers of 4 bytes each follow.
-const XERIAL_MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
-const XERIAL_HEADER_LEN: usize = 16;
-/// The uncompressed length of a block, which is the default of the Java library.
-const XERIAL_BLOCK_LEN: usize = 32 * 1024;
-
-fn compress_snappy<W: Write>(input: &mut impl Read, mut out: W) -> io::Result<W> {
-    out.write_all(&XERIAL_MAGIC)?;
-    out.write_all(&1i32.to_be_bytes())?;
-    out.write_all(&1i32.to_be_bytes())?;
-    let mut encoder = snap::raw::Encoder::new();
-    let mut block = Vec::with_capacity(XERIAL_BLOCK_LEN);
-    loop {
-        block.clear();
-        input.by_ref().take(XERIAL_BLOCK_LEN as u64).read_to_end(&mut block)?;
-        if block.is_empty() {
-            return Ok(out);
-        }
-        let compressed = encoder.compress_vec(&block).map_err(io::Error::other)?;
-        out.write_all(&(compressed.len() as i32).to_be_bytes())?;
-        out.write_all(&compressed)?;
-    }
-}
-
-/// Decompresses snappy block by block, in either format.
-struct SnappyReader<'a> {
-    rest: &'a [u8],
-    framed: bool,
-    block: Vec<u8>,
-    read: usize,
-}
-
-impl<'a> SnappyReader<'a> {
-    /// The maximum compression ratio. At best, a 3-byte snappy element expands to 64 bytes. A block
-    /// that declares a higher ratio is invalid, and is rejected before memory is allocated.
-    const EXPANSION_MAX: usize = 22;
-
-    fn new(data: &'a [u8]) -> Self {
-        let framed = data.starts_with(&XERIAL_MAGIC) && data.len() >= XERIAL_HEADER_LEN;
-        let rest = if framed { data.get(XERIAL_HEADER_LEN..).unwrap_or_default() } else { data };
-        Self { rest, framed, block: Vec::new(), read: 0 }
-    }
-
-    /// Decompresses the next block. Returns false at the end.
-    fn next_block(&mut self) -> io::Result<bool> {
-        let Some(compressed) = self.take_compressed_block()? else { return Ok(false) };
-        let len = snap::raw::decompress_len(compressed).map_err(io::Error::other)?;
-        if len > compressed.len().saturating_mul(Self::EXPANSION_MAX) {
-            return Err(io::Error::other("a block declares an impossible size"));
-        }
-        self.block.resize(len, 0);
-        self.read = 0;
-        snap::raw::Decoder::new()
-            .decompress(compressed, &mut self.block)
-            .map_err(io::Error::other)?;
-        Ok(true)
-    }
-
-    fn take_compressed_block(&mut self) -> io::Result<Option<&'a [u8]>> {
-        if self.rest.is_empty() {
-            return Ok(None);
-        }
-        if !self.framed {
-            return Ok(Some(std::mem::take(&mut self.rest)));
-        }
-        // Streams can be concatenated: a header in place of a block begins the next one.
-        while self.rest.starts_with(&XERIAL_MAGIC) && self.rest.len() > XERIAL_HEADER_LEN {
-            self.rest = self.rest.get(XERIAL_HEADER_LEN..).unwrap_or_default();
-        }
-        let split = self.rest.split_first_chunk::<4>();
-        let (len, rest) = split.ok_or_else(|| io::Error::other("a block length is truncated"))?;
-        let len = usize::try_from(i32::from_be_bytes(*len)).map_err(io::Error::other)?;
-        let (compressed, rest) =
-            rest.split_at_checked(len).ok_or_else(|| io::Error::other("a block is truncated"))?;
-        self.rest = rest;
-        Ok(Some(compressed))
-    }
-}
-
-impl Read for SnappyReader<'_> {
-    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        if out.is_empty() {
-            return Ok(0);
-        }
-        while self.read == self.block.len() {
-            if !self.next_block()? {
-                return Ok(0);
-            }
-        }
-        let ready = self.block.get(self.read..).unwrap_or_default();
-        let len = ready.len().min(out.len());
-        let from = ready.get(..len);
-        let to = out.get_mut(..len);
-        if let (Some(from), Some(to)) = (from, to) {
-            to.copy_from_slice(from);
-        }
-        self.read += len;
-        Ok(len)
-    }
-}
+#[cfg(test)]
+mod reuse_tests;
 
 #[cfg(test)]
 mod tests {
