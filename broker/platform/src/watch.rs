@@ -139,6 +139,17 @@ impl<T> Sender<T> {
         true
     }
 
+    /// Marks the value as changed, but wakes no task. The caller must poll each waiting receiver
+    /// before its own task yields.
+    pub fn notify_without_waking(&self) {
+        let mut state = self.0.state.lock();
+        state.version += 1;
+        let waiting = self.0.take_waiters(&mut state);
+        // Dropping a waker may drop a task, and with it a receiver, which takes the lock.
+        drop(state);
+        drop(waiting);
+    }
+
     /// Waits until there are no receivers.
     pub async fn closed(&self) {
         poll_fn(|context| {

@@ -32,7 +32,7 @@ pub use numbers::{committed_numbers, has_each_number_once, write_numbers};
 pub use output::{CmdOutput, remove_inherited_settings, run_sapwood, sapwood_command};
 pub use paths::{target_dir, workspace};
 pub use ports::free_port;
-pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, resident_bytes};
+pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, read_bytes, resident_bytes};
 pub use properties::Properties;
 pub use ready::{is_serving, wait_until_serving};
 pub use sapwood::{Environment, Sapwood, binary, build};

@@ -39,6 +39,13 @@ pub fn forget_peak_bytes(pid: u32) -> u64 {
     peak_bytes(pid)
 }
 
+/// The bytes that a process has read from files and pipes with system calls, whether they were in
+/// the page cache or not.
+pub fn read_bytes(pid: u32) -> u64 {
+    let io = read(pid, "io");
+    io.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok()).unwrap_or_default()
+}
+
 fn status_bytes(pid: u32, name: &str) -> u64 {
     let status = read(pid, "status");
     let line = status.lines().find(|line| line.starts_with(name)).unwrap_or_default();

@@ -91,15 +91,19 @@ pub(crate) async fn run_cold<T: Send + 'static>(
     timeout(limit, dir.cold_reads.run(tenant, watched)).await.map_err(io::Error::from)
 }
 
+/// Returns whether a partition's topic is compacted, or unknown.
+pub(crate) fn may_be_compacted(partitions: &Partitions, hosted: &HostedPartition) -> bool {
+    let topics = partitions.registry.topics();
+    topics.by_id(hosted.topic_id).is_none_or(|topic| topic.config().cleanup_policy.compact)
+}
+
 /// Refuses suspicious records while another replica may have intact ones. The reader then retries.
 pub(crate) fn check(
     partitions: &Partitions,
     (hosted, from): (&Arc<HostedPartition>, Offset),
     bytes: &Bytes,
 ) -> Result<(), ErrorCode> {
-    let topics = partitions.registry.topics();
-    let is_compacted =
-        topics.by_id(hosted.topic_id).is_none_or(|topic| topic.config().cleanup_policy.compact);
+    let is_compacted = may_be_compacted(partitions, hosted);
     let passes =
         bytes.is_empty() || partitions.read_checks.verify(hosted, (from, bytes), is_compacted);
     if passes || !has_source(partitions, hosted) {

@@ -49,6 +49,7 @@ pub(super) async fn run(queues: Arc<Queues>, share: Arc<SharePartition>) {
         share: Arc::clone(&share),
         delay_warning: Once::new(),
     };
+    // `store` must come first, because it notifies the others without waking this task.
     tokio::select! {
         biased;
         () = store(&queues, &share) => {}
@@ -118,7 +119,9 @@ async fn store(queues: &Arc<Queues>, share: &SharePartition) {
             }
         });
         share.end_round_trip(round_trip);
-        share.changed.send_replace(());
+        // All receivers are in this task, and are polled next. A task that wakes itself makes
+        // tokio wake another thread.
+        share.changed.notify_without_waking();
     }
 }
 
@@ -134,7 +137,7 @@ impl Driver {
             if is_stale && !self.follow_metadata() {
                 return;
             }
-            let due_at = self.advance_time();
+            let due_at = self.advance_time().into_iter().chain(self.expire_read_ahead()).min();
             if share.close_if_idle() {
                 return;
             }
@@ -190,6 +193,15 @@ impl Driver {
             wake_at
         };
         wake_at.map(|at| clock.deadline(at))
+    }
+
+    /// Drops the read-ahead if it has expired. Otherwise, returns the time at which it will.
+    fn expire_read_ahead(&self) -> Option<Instant> {
+        let clock = self.queues.node.platform.clock;
+        self.share.with(|state| {
+            state.read_ahead.take_if(|read_ahead| read_ahead.expires_at <= clock.instant());
+            Some(clock.deadline(state.read_ahead.as_ref()?.expires_at))
+        })
     }
 
     fn warn_of_capped_delays(&self) {

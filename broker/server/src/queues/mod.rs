@@ -20,6 +20,7 @@ mod originals;
 mod oversized;
 pub(crate) mod partition;
 mod processing_time;
+pub(crate) mod read_ahead;
 pub(crate) mod sessions;
 mod share_partitions;
 mod tasks;

@@ -27,6 +27,7 @@ use tokio::sync::Notify;
 
 use super::handovers::Pause;
 use super::notifier::Notifier;
+use super::read_ahead::ReadAhead;
 use crate::context::NodeContext;
 use crate::logs::hosted::HostedPartition;
 use crate::scheduling::{MemoryPool, Reservation};
@@ -86,6 +87,7 @@ pub(crate) struct State {
     pub(crate) queue_slots: usize,
     /// The average size of a record in the last read.
     pub(crate) record_bytes: usize,
+    pub(crate) read_ahead: Option<ReadAhead>,
     /// True if a fetch has acquired records since the backlog watcher last found a backlog.
     pub(crate) has_delivered: bool,
     /// Woken once, when the last fetch leaves the queue.
@@ -293,6 +295,7 @@ impl SharePartition {
             skipped: None,
             queue_slots: 0,
             record_bytes: 1 << 10,
+            read_ahead: None,
             has_delivered: false,
             backlog_watcher: None,
             epoch,
@@ -379,6 +382,16 @@ impl SharePartition {
         self.with(|state| state.window.as_mut().map(work))
     }
 
+    /// Replaces the read-ahead, unless the share-partition has been closed.
+    pub(crate) fn keep(&self, read_ahead: ReadAhead) {
+        let mut state = self.state.lock();
+        if !state.is_closed {
+            state.read_ahead = Some(read_ahead);
+            // The task drops it when it expires.
+            self.changed.send_replace(());
+        }
+    }
+
     /// Returns the offsets of the log. Closes the share-partition if another broker leads, or may
     /// have led meanwhile.
     pub(crate) fn check_leader(&self) -> Result<Offsets, ErrorCode> {
@@ -444,6 +457,7 @@ impl SharePartition {
         let mut state = self.state.lock();
         state.is_closed = true;
         state.window = None;
+        state.read_ahead = None;
         state.reservation.resize(own_bytes(&self.key));
         self.progress.send_modify(|(_, is_closed)| *is_closed = true);
         self.changed.send_replace(());

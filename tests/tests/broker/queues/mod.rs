@@ -4,6 +4,7 @@ mod admin;
 mod dead_letters;
 mod delivery;
 mod features;
+mod read_ahead;
 mod requests;
 
 use std::ops::Range;

@@ -118,6 +118,12 @@ impl Window {
         self.wanted().map_or(0, |_| all.min(self.settings.locks_max - self.held))
     }
 
+    /// Returns the number of records in a range that may be acquired now. Records that the window
+    /// has not read yet do not count.
+    pub fn count_eligible(&self, offsets: Range<i64>) -> i64 {
+        self.eligible(offsets).map(|(range, _)| range.end - range.start).sum()
+    }
+
     /// Returns the end of the last record in a range that is not finished. A read need not go
     /// further.
     pub fn unfinished_end(&self, offsets: Range<i64>) -> i64 {

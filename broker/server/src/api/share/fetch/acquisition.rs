@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::GroupSettings;
+use bytes::Bytes;
 use engine::partition::Offsets;
 use engine::share::{AcquireRequest, Acquired, Key};
 use protocol::ErrorCode;
 use protocol::acl::ResourceType;
+use protocol::batch::RecordBatch;
 use protocol::ids::Offset;
 use protocol::messages::ShareFetchRequest;
 use tokio::time::{Instant, timeout_at};
 
-use super::batches;
+use super::batches::{self, SelectOptions};
 use super::queue_slot::{Delivery, QueueSlot};
+use super::read_position::ReadPosition;
 use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::call::Call;
@@ -26,7 +28,8 @@ use crate::logs::reads;
 use crate::logs::reads::Chunk;
 use crate::logs::remote::cache::{LoadCompletion, NotRead};
 use crate::queues::notifier::Notifier;
-use crate::queues::partition::{Attachment, SharePartition, State, isolation};
+use crate::queues::partition::{Attachment, SharePartition, isolation};
+use crate::queues::read_ahead::{self, ReadAhead};
 use crate::queues::sessions::{PartitionKey, Session};
 use crate::scheduling::{OversizePermit, Reservation};
 use crate::telemetry::choices::MemoryCategory;
@@ -37,41 +40,6 @@ use crate::telemetry::choices::MemoryCategory;
 const LOAD_WAIT: Duration = Duration::from_secs(1);
 /// The time for which a response with nothing but errors is delayed, because clients retry at once.
 const ERROR_DELAY: Duration = Duration::from_millis(50);
-/// The minimum size of a read if records may be delayed, so that the available ones are far apart.
-const SCATTERED_BYTES_MIN: usize = 256 << 10;
-
-/// The offset at which a window wants a fetch to read, and the settings of its group.
-struct ReadPosition {
-    from: i64,
-    settings: Arc<GroupSettings>,
-    /// The estimated size of the records to read.
-    bytes: usize,
-    /// The offset from which the window needs the records of the batches.
-    decode_from: Option<i64>,
-}
-
-impl ReadPosition {
-    /// Plans a read of somewhat more than `records`, which ends before a long range of finished
-    /// ones.
-    fn new(state: &State, from: i64, records: i64) -> Option<Self> {
-        let window = state.window.as_ref()?;
-        let settings = Arc::clone(&state.settings);
-        let mut read_position =
-            Self { from, settings, bytes: 0, decode_from: window.needs_records_from() };
-        let span_min =
-            if read_position.is_scattered() { SCATTERED_BYTES_MIN / state.record_bytes } else { 0 };
-        let span =
-            (records.min(read_position.settings.locks_max.into()) * 3 / 2).max(span_min as i64);
-        let span = window.unfinished_end(from..from.saturating_add(span)) - from;
-        read_position.bytes = state.record_bytes.saturating_mul(span as usize);
-        Some(read_position)
-    }
-
-    /// Returns whether records may be held back, so that the available ones are not contiguous.
-    fn is_scattered(&self) -> bool {
-        self.decode_from.is_some() || !self.settings.backoff.is_zero()
-    }
-}
 
 /// The part of a fetch that acquires records.
 pub(super) struct Acquisition {
@@ -336,7 +304,8 @@ impl Acquisition {
             let from = state.enqueue_fetch(&queue_slot.watch.notifier, is_new, is_last)?;
             ReadPosition::new(state, from, self.demand.records)
         });
-        let Some(read_position) = read_position else { return Ok(()) };
+        let Some(mut read_position) = read_position else { return Ok(()) };
+        read_position.read_ahead.take_if(|batch| !self.may_use_read_ahead(&share, batch));
         let mut chunk = self.read(&share, &read_position, &offsets, is_last).await?;
         if let Some(bytes) =
             chunk.take_if(|chunk| !self.may_send(chunk)).map(|unsent| unsent.bytes.len())
@@ -356,14 +325,7 @@ impl Acquisition {
         };
         let acquired = self.acquire(queue_slot, &read_position, &chunk).await?;
         if !acquired.is_empty() {
-            let bytes = batches::select(
-                &self.broker,
-                &self.quota_owner,
-                chunk,
-                &acquired,
-                read_position.is_scattered(),
-            )
-            .await;
+            let bytes = self.select(&share, &read_position, chunk, &acquired).await;
             let count = acquired[0].count;
             let is_final_delivery =
                 share.with_window(|window| window.is_last_delivery(count)) == Some(true);
@@ -373,7 +335,7 @@ impl Acquisition {
             self.memory.resize(self.memory.bytes() + bytes.len());
             // A fetch that may wait for more must not keep deleted files on the disk.
             let may_wait = self.memory.bytes() < self.bytes_min;
-            let bytes = if may_wait { bytes::Bytes::copy_from_slice(&bytes) } else { bytes };
+            let bytes = if may_wait { Bytes::copy_from_slice(&bytes) } else { bytes };
             let delivery = Delivery { attachment, round_trip, acquired, bytes };
             self.demand.records -=
                 if is_final_delivery { self.demand.records } else { delivery.records() };
@@ -383,6 +345,45 @@ impl Acquisition {
         // A fetch that goes on waiting must not keep a permit.
         self.oversize.take_if(|_| self.deliveries.is_empty());
         Ok(())
+    }
+
+    /// Returns the batches to send for these records, and keeps the records that follow them for
+    /// the next fetches.
+    async fn select(
+        &self,
+        share: &SharePartition,
+        read_position: &ReadPosition,
+        chunk: Chunk,
+        acquired: &[Acquired],
+    ) -> Bytes {
+        if let Some(batch) = &read_position.read_ahead {
+            return batches::select_from_read_ahead(batch, acquired);
+        }
+        // The copy pays only if it serves several fetches like this one.
+        let is_small_fetch = self.demand.records <= read_ahead::RECORDS_MAX as i64 / 4;
+        let options = SelectOptions {
+            is_scattered: read_position.is_scattered(),
+            reads_ahead: is_small_fetch
+                && !reads::may_be_compacted(&self.broker.partitions, &share.hosted),
+        };
+        let (bytes, following) =
+            batches::select(&self.broker, &self.quota_owner, chunk, acquired, options).await;
+        let isolation = isolation(&read_position.settings);
+        let now = self.broker.node.platform.clock.instant();
+        let memory_pool = self.memory.memory_pool();
+        if let Some(batch) = following
+            && let Some(read_ahead) = ReadAhead::new(batch, isolation, now, memory_pool)
+        {
+            share.keep(read_ahead);
+        }
+        bytes
+    }
+
+    /// Returns whether the batch of a read-ahead suits the byte limits of this fetch, and the log
+    /// still has its records. The topic may have become a compacted one since it was made.
+    fn may_use_read_ahead(&self, share: &SharePartition, batch: &RecordBatch) -> bool {
+        (self.bytes_min..=self.bytes_left).contains(&batch.size_in_bytes())
+            && !reads::may_be_compacted(&self.broker.partitions, &share.hosted)
     }
 
     /// Returns whether the tenant has headroom for these batches, or a permit.
@@ -400,6 +401,10 @@ impl Acquisition {
         offsets: &Offsets,
         is_last: bool,
     ) -> Result<Option<Chunk>, ErrorCode> {
+        if let Some(batch) = &read_position.read_ahead {
+            let bytes = batch.bytes().clone();
+            return Ok(Some(Chunk { bytes, batches: vec![batch.clone()], aborted: Vec::new() }));
+        }
         let isolation = isolation(&read_position.settings);
         let wanted = read_position.bytes.max(2 * self.bytes_min);
         let position = (&share.hosted, Offset(read_position.from));

@@ -1,6 +1,7 @@
 //! Describes batches to a window, and selects those to send. The records of a batch are decoded
 //! only for a group with delays, expiry, backoff or key order, if it has gaps, or if it is large
-//! and a member takes a small part of it. That never happens on a connection's thread.
+//! and a member takes a small part of it. That happens on a connection's thread only for the small
+//! batch of a [read-ahead](crate::queues::read_ahead).
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
@@ -10,12 +11,10 @@ use bytes::Bytes;
 use config::GroupSettings;
 use engine::share::{Acquired, Batch, RecordMetadata};
 use protocol::ErrorCode;
-use protocol::batch::compression::decompress;
-use protocol::batch::{
-    BatchBuilder, BatchOptions, Header, Preview, RawRecord, RecordBatch, TimestampType,
-};
-use protocol::ids::{Offset, TimestampMs};
+use protocol::batch::{Preview, RecordBatch};
+use protocol::ids::Offset;
 
+use super::reduction::RecordCursor;
 use crate::Broker;
 use crate::api::meter::QuotaOwner;
 use crate::logs::reads::{Chunk, DECOMPRESSED_BYTES_MAX, joined};
@@ -33,9 +32,6 @@ const WHOLE_BYTES_PER_RECORD_MAX: usize = 4 << 10;
 /// The most new records that are passed to a window at once. It keeps an entry for each, and a
 /// batch can have millions.
 const RECORDS_MAX: usize = 20_000;
-
-/// A batch is not reduced if a record has more headers. Decoded, a header of two bytes takes 64.
-const HEADERS_MAX: i32 = 100_000;
 
 fn offsets(batch: &RecordBatch) -> Range<i64> {
     batch.header().base_offset.get()..batch.header().next_offset().get()
@@ -146,16 +142,30 @@ fn record_metadata(
     }
 }
 
+/// A batch with acquired records, its position in its chunk, and their offsets if it is sparse.
+type SelectedBatch = (RecordBatch, Range<usize>, Option<Vec<Range<i64>>>);
+
+/// The choices of [`select`].
+#[derive(Clone, Copy)]
+pub(super) struct SelectOptions {
+    /// True if the next members may not take the rest of a batch. Small ones are then reduced too.
+    pub(super) is_scattered: bool,
+    /// True if the records that follow the acquired ones are wanted for a read-ahead.
+    pub(super) reads_ahead: bool,
+}
+
 /// Returns the batches that have acquired records. If less than a quarter of a batch is acquired,
 /// it is reduced to those records. Otherwise, a batch with a thousand records would be sent a
-/// thousand times. A small batch is reduced only if `is_scattered`.
+/// thousand times.
+///
+/// The second result is the batch for a read-ahead, if one is wanted and the last batch is reduced.
 pub(super) async fn select(
     broker: &Broker,
     quota_owner: &QuotaOwner,
     chunk: Chunk,
     acquired: &[Acquired],
-    is_scattered: bool,
-) -> Bytes {
+    options: SelectOptions,
+) -> (Bytes, Option<RecordBatch>) {
     let mut selected = Vec::new();
     let mut position = 0;
     for batch in chunk.batches {
@@ -169,7 +179,7 @@ pub(super) async fn select(
         let ranges: Vec<_> = within.collect();
         let count: i64 = ranges.iter().map(|range| range.end - range.start).sum();
         let whole_max = WHOLE_BYTES_MAX.min(count as usize * WHOLE_BYTES_PER_RECORD_MAX);
-        let may_reduce = is_scattered || bytes.len() > whole_max;
+        let may_reduce = options.is_scattered || bytes.len() > whole_max;
         let is_sparse = may_reduce && 4 * count < batch.header().record_count.into();
         position = bytes.end;
         if count > 0 {
@@ -183,7 +193,7 @@ pub(super) async fn select(
     // An exact fetch usually begins and ends within a batch. These partial batches do not justify a
     // copy of the whole response.
     if bytes_of(true) <= bytes_of(false) {
-        return match &selected[..] {
+        let bytes = match &selected[..] {
             [(_, first, _), .., (_, last, _)]
                 if selected.is_sorted_by(|one, next| one.1.end == next.1.start) =>
             {
@@ -191,70 +201,57 @@ pub(super) async fn select(
             }
             _ => joined(selected.into_iter().map(|(batch, ..)| batch.into_bytes()).collect()),
         };
+        return (bytes, None);
     }
     let len_max = broker.decompression_limits().held_len_max().min(DECOMPRESSED_BYTES_MAX);
-    let rebuild = move || {
-        let mut growth_left = GROWTH_BYTES_MAX;
-        let reduced = |(batch, _, sparse): (RecordBatch, _, Option<Vec<_>>)| {
-            let Some(reduced) = sparse.and_then(|ranges| reduce(&batch, &ranges, len_max)) else {
-                return batch;
-            };
-            let growth = reduced.size_in_bytes().saturating_sub(batch.size_in_bytes());
-            if growth > growth_left {
-                return batch;
-            }
-            growth_left -= growth;
-            reduced
-        };
-        joined(selected.into_iter().map(reduced).map(RecordBatch::into_bytes).collect())
-    };
-    quota_owner.run(&broker.records.decompressions, rebuild).await
+    let job = move || rebuild(selected, len_max, options.reads_ahead);
+    quota_owner.run(&broker.records.decompressions, job).await
 }
 
-/// Returns a batch with only these records, as compaction would. It skips the earlier ones without
-/// copying anything.
-fn reduce(batch: &RecordBatch, ranges: &[Range<i64>], len_max: usize) -> Option<RecordBatch> {
-    let header = batch.header();
-    let wanted = ranges.first()?.start..ranges.last()?.end;
-    let timestamp_type = header.timestamp_type();
-    let leader_epoch = header.partition_leader_epoch;
-    let mut reduced =
-        BatchBuilder::new(BatchOptions { timestamp_type, leader_epoch, ..BatchOptions::default() });
-    let data = decompress(header.compression(), &batch.stored_records(), len_max).ok()?;
-    let mut rest = &data[..];
-    while !rest.is_empty() {
-        let record = RawRecord::take(&mut rest).ok()?;
-        let offset = header.base_offset.get() + i64::from(record.offset_delta);
-        if offset >= wanted.end {
-            break;
-        } else if offset >= wanted.start
-            && ranges[ranges.partition_point(|range| range.end <= offset)].contains(&offset)
+/// Reduces the sparse batches, unless they exceed `len_max` bytes when decompressed. Returns the
+/// results of [`select`].
+fn rebuild(
+    selected: Vec<SelectedBatch>,
+    len_max: usize,
+    reads_ahead: bool,
+) -> (Bytes, Option<RecordBatch>) {
+    let count = selected.len();
+    let mut parts = Vec::new();
+    let mut following = None;
+    let mut growth_left = GROWTH_BYTES_MAX;
+    for (mut batch, _, sparse) in selected {
+        if let Some(ranges) = sparse
+            && let Some(mut cursor) = RecordCursor::new(&batch, len_max)
+            && let Some(reduced) = cursor.reduce(&ranges)
         {
-            let timestamp = match timestamp_type {
-                TimestampType::LogAppendTime => header.max_timestamp,
-                _ => TimestampMs(header.base_timestamp.get().checked_add(record.timestamp_delta)?),
-            };
-            let headers = headers_of(&record, &data)?;
-            reduced.append_at(record.offset_delta, timestamp, record.key, record.value, &headers);
+            let growth = reduced.size_in_bytes().saturating_sub(batch.size_in_bytes());
+            if growth <= growth_left {
+                growth_left -= growth;
+                batch = reduced;
+            }
+            if reads_ahead && parts.len() + 1 == count {
+                following = cursor.read_ahead();
+            }
         }
+        parts.push(batch.into_bytes());
     }
-    reduced.build(header.base_offset).ok()
+    (joined(parts), following)
 }
 
-/// Returns the headers of a record that lies in `data`, unless there are too many.
-fn headers_of(record: &RawRecord<'_>, data: &Bytes) -> Option<Vec<Header>> {
-    if record.header_count > HEADERS_MAX {
-        return None;
-    }
-    let shared = |(key, value): (&[u8], Option<&[u8]>)| Header {
-        key: data.slice_ref(key),
-        value: value.map(|value| data.slice_ref(value)),
-    };
-    record.headers().map(|header| header.ok().map(shared)).collect()
+/// Returns the acquired records of a read-ahead. It is small and not compressed, so this takes less
+/// time than a switch to another thread.
+pub(super) fn select_from_read_ahead(batch: &RecordBatch, acquired: &[Acquired]) -> Bytes {
+    let ranges = Vec::from_iter(acquired.iter().map(|range| range.offsets.clone()));
+    let cursor = RecordCursor::new(batch, batch.size_in_bytes());
+    let reduced = cursor.and_then(|mut cursor| cursor.reduce(&ranges));
+    reduced.unwrap_or_else(|| batch.clone()).into_bytes()
 }
 
 #[cfg(test)]
 mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::TimestampMs;
+
     use super::*;
 
     #[test]

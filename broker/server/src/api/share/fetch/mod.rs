@@ -7,6 +7,8 @@
 mod acquisition;
 mod batches;
 mod queue_slot;
+mod read_position;
+mod reduction;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use bytes::Bytes;
 use engine::machine::ApiError;
 use engine::metadata::QuotaKey;
 use futures::FutureExt;
+use futures::future::{self, Either};
 use protocol::ids::{PartitionIndex, TopicId};
 use protocol::messages::share_fetch_response::*;
 use protocol::messages::{ShareFetchRequest, ShareFetchResponse};
@@ -73,33 +76,35 @@ impl Api for ShareFetchRequest {
         let meter = QuotaMeter::of(&call);
         let activity = call.peer.activity();
         let acquisition = Acquisition::new(&call, &request, &mut exchange, meter.clone());
-        let mut fetch = Box::pin(async move {
-            let (deliveries, permit) = acquisition.run().await;
-            let response = respond(exchange, added, deliveries, stored_by, activity).await;
-            (
-                charge_quotas(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock))),
-                permit,
-            )
-        });
-        let mut task = JoinSet::new();
-        match (&mut fetch).now_or_never() {
-            Some((response, None)) => return Stage::Ready(response),
-            // The connection takes a permit only from a response that has waited.
-            Some(with_permit) => task.spawn(platform::wakes::tracked(async { with_permit })),
-            // A response is only polled once its client has read the earlier ones. That must not
-            // hold up the other members in a queue.
-            None => task.spawn(platform::wakes::tracked(fetch)),
-        };
+        let acquired = start(acquisition.run());
         let permit_slot = call.peer.permit_slot.clone();
         Stage::waiting(async move {
-            let joined = task.join_next().await.expect("it has a task");
-            let (response, permit) = joined.expect("a fetch does not panic");
+            let (deliveries, permit) = acquired.await;
+            let response = respond(exchange, added, deliveries, stored_by, activity).await;
             if let Some(permit) = permit {
                 permit_slot.put(permit);
             }
-            response
+            charge_quotas(meter, lock, response.with_acquisition_lock_timeout_ms(millis(lock)))
         })
     }
+}
+
+/// Starts an acquisition, and returns a future for its result. If it has to wait, it continues in
+/// its own task: a response is only polled once its client has read the earlier ones, and that must
+/// not hold up the other members in a queue.
+fn start<T: Send + 'static>(
+    acquisition: impl Future<Output = T> + Send + 'static,
+) -> impl Future<Output = T> + Send {
+    let mut acquisition = Box::pin(acquisition);
+    if let Some(result) = (&mut acquisition).now_or_never() {
+        return Either::Left(future::ready(result));
+    }
+    let mut task = JoinSet::new();
+    task.spawn(platform::wakes::tracked(acquisition));
+    Either::Right(async move {
+        let joined = task.join_next().await.expect("it has a task");
+        joined.expect("an acquisition does not panic")
+    })
 }
 
 /// Refuses a request. A refusal for lack of headroom is delayed, because clients retry at once.
