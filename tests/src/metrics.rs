@@ -37,6 +37,9 @@ pub const OF_LINKS: &str = "sapwood_link_";
 /// The prefix of the metrics that need a share group with members.
 pub const OF_QUEUES: &str = "sapwood_share_";
 
+/// The setting with which a page has all metrics.
+pub const ALL_METRICS: (&str, &str) = ("metrics.recording.level", "DEBUG");
+
 /// The samples of a page, by name and labels.
 #[derive(Debug, Clone, Default)]
 pub struct Samples(BTreeMap<String, f64>);

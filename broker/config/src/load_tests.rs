@@ -354,6 +354,7 @@ fn the_address_of_the_jmx_exporter_is_served() {
         let settings = settings(&environment(file(""), &[("EXTRA_ARGS", options.as_str())]));
         let served = settings.broker().telemetry.metrics_listener.0.as_ref();
         assert_eq!(served.map(ToString::to_string).as_deref(), Some(address));
+        assert!(settings.broker().telemetry.has_detailed_metrics());
     }
 }
 

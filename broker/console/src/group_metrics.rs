@@ -116,8 +116,9 @@ fn offsets(group: &Group, positions: &[Position], has_partitions: bool, page: &m
     // The start offset of a share group says little about its progress: one slow record holds it
     // back.
     let has_offsets = !group.is_share();
+    let mut digits = itoa::Buffer::new();
     for position in positions.iter().filter(|_| has_partitions) {
-        let labels = [id, topic, &*position.partition.to_string()];
+        let labels = [id, topic, digits.format(position.partition.get())];
         if has_offsets {
             page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
         }

@@ -77,6 +77,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
             topics_max: partitions_max,
             chosen_topics: partitions.topics(),
             queues_max: offsets_max,
+            has_details: config.telemetry.has_detailed_metrics(),
         };
         broker.metrics().page(&compat, &limits, |page| {
             observe::process(&console, page);

@@ -171,7 +171,8 @@ impl<'a> State<'a> {
     }
 
     fn write(&self, id: &TopicPartition, page: &mut Page) {
-        let labels: [&str; 2] = [&id.topic, &id.partition.to_string()];
+        let mut digits = itoa::Buffer::new();
+        let labels: [&str; 2] = [&id.topic, digits.format(id.partition.get())];
         if let Some(replica) = &self.replica {
             replica.write(&labels, page);
         }

@@ -6,12 +6,12 @@ use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use sapwood_tests::metrics::{
-    AFTER_A_LOSS, MetricsFixture, OF_LINKS, OF_QUEUES, READ, RECORD_BYTES, Samples,
+    AFTER_A_LOSS, ALL_METRICS, MetricsFixture, OF_LINKS, OF_QUEUES, READ, RECORD_BYTES, Samples,
     WHILE_CATCHING_UP,
 };
 use sapwood_tests::process::http::{Response, get, request};
 use sapwood_tests::process::{
-    Child, CmdOutput, Properties, Sapwood, binary, free_port, signal, wait,
+    Child, CmdOutput, Properties, Sapwood, binary, free_port, run_sapwood, signal, wait,
 };
 use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
@@ -35,7 +35,7 @@ fn names(definition: &MetricDefinition) -> impl Iterator<Item = &'static str> + 
 
 #[tokio::test]
 async fn every_metric_is_on_the_metrics_page() {
-    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let fixture = MetricsFixture::begin(&[ALL_METRICS]).await.expect("a broker with metrics");
     let samples = Samples::of(fixture.http).expect("the page");
     let absent: Vec<&str> = definitions::all()
         .flat_map(names)
@@ -77,6 +77,32 @@ async fn every_metric_is_on_the_metrics_page() {
         assert!((0.0..=1.0).contains(&value(idle)));
     }
     lag_is_that_of_the_command_line(&fixture);
+}
+
+#[tokio::test]
+async fn by_default_a_partition_has_its_size_and_lag_and_a_topic_has_no_unused_rare_counters() {
+    let http = http_address();
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &http.to_string());
+    });
+    let broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("logs").partitions(1)).await.expect("a topic");
+    client.write([Record::new(topic, "x")]).await.expect("a record");
+    let seek = "group seek readers --topics logs --to start --execute";
+    run_sapwood(&broker.address().to_string(), seek).expect("an offset");
+
+    let page = get(http, "/metrics").expect("the page").body;
+    let of_partition = page.lines().filter(|line| line.contains("topic=\"logs\",partition="));
+    let names = Vec::from_iter(of_partition.filter_map(|line| line.split('{').next()));
+    let expected = [
+        "kafka_consumergroup_lag",
+        "kafka_log_log_size",
+        "sapwood_group_lag",
+        "sapwood_partition_size_bytes",
+    ];
+    assert_eq!(names, expected);
+    assert!(!page.contains("sapwood_topic_fetch_conversions_total"), "{page}");
 }
 
 /// Compares the lag on the metrics page with that of the command line. Repeats this until they

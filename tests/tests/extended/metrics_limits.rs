@@ -23,6 +23,7 @@ fn limited(key: &str, limit: &str) -> (Sapwood, SocketAddr) {
     let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let broker = Sapwood::start_with(|properties| {
         properties.set("http.listener", &http.to_string()).set(key, limit);
+        properties.set("metrics.recording.level", "DEBUG");
     });
     (broker.expect("a broker"), http)
 }
@@ -91,7 +92,10 @@ async fn beyond_the_limit_a_page_lists_the_groups_with_the_most_lag() {
 
 #[test]
 fn one_broker_lists_each_partition_even_without_a_leader() {
-    let mut fixture = ConsoleCluster::start(short_timeouts);
+    let mut fixture = ConsoleCluster::start(|id, properties| {
+        short_timeouts(id, properties);
+        properties.set("metrics.recording.level", "DEBUG");
+    });
     fixture.run("topic create shared --replica-assignment 2:1");
     fixture.run("topic create alone --replica-assignment 3 -c min.insync.replicas=1");
     fixture.cluster.brokers[2].kill();

@@ -35,6 +35,10 @@ section! {
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter
     /// with Strimzi's rules, `exporter` for kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;
+    /// The level of detail of metrics. `DEBUG` and `TRACE` add [the offsets and replicas of each
+    /// partition](../operating/monitoring.md#many-partitions-and-groups), which some dashboards for
+    /// Kafka use. The default is `DEBUG` if `metrics.listener` replaces the JMX exporter.
+    metrics_recording_level: String = "metrics.recording.level", "INFO", Check::Any, READ_ONLY;
     /// The maximum number of partitions, and of topics, that have series of their own in this
     /// broker's metrics. Beyond it, unhealthy and busy ones are
     /// [preferred](../operating/monitoring.md#many-partitions-and-groups). Sapwood-specific.
@@ -70,9 +74,15 @@ section! {
         "metrics.num.samples": Int = "2", at_least(1), READ_ONLY, PLAIN_COUNTERS;
         /// The duration of each sample for the rate of a metric, in milliseconds.
         "metrics.sample.window.ms": Long = "30000", at_least(1), READ_ONLY, PLAIN_COUNTERS;
-        /// The level of detail of metrics: `INFO`, `DEBUG` or `TRACE`.
-        "metrics.recording.level": String = "INFO", Check::Any, READ_ONLY, PLAIN_COUNTERS;
         /// The maximum size of the metrics that a client pushes at once (KIP-714), in bytes.
         "telemetry.max.bytes": Int = "1048576", at_least(1), READ_ONLY, NO_PUSH;
+    }
+}
+
+impl Telemetry {
+    /// Returns whether `metrics.recording.level` asks for all metrics. As in Kafka, case is ignored.
+    pub fn has_detailed_metrics(&self) -> bool {
+        let level = &self.metrics_recording_level;
+        level.eq_ignore_ascii_case("DEBUG") || level.eq_ignore_ascii_case("TRACE")
     }
 }

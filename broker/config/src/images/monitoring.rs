@@ -59,7 +59,10 @@ fn replace_agent(translation: &mut Translation<'_>, option: &str, variable: &str
         let remedy = format!("Use http.listener, or set {KEY}={address} to serve it without them");
         translation.warn(Problem::error(what, reason, remedy));
     } else {
-        translation.set_default(KEY, address.to_string(), Origin::Environment(variable.into()));
+        let origin = Origin::Environment(variable.into());
+        translation.set_default(KEY, address.to_string(), origin.clone());
+        // The dashboards that read this port expect the exporter's series for each partition.
+        translation.set_default("metrics.recording.level", "DEBUG", origin);
     }
 }
 

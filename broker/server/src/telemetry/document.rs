@@ -4,8 +4,9 @@
 
 use std::fmt::Write;
 
-use super::definition::MetricDefinition;
+use super::definition::{MetricDefinition, MetricKind};
 use super::definitions::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
+use super::details::is_detail;
 use super::jmx_only::JMX_ONLY;
 use super::queues::{self, QueueMetrics};
 
@@ -16,9 +17,12 @@ const INTRODUCTION: &str = "\
 `SAPWOOD_REGENERATE=1 cargo test -p sapwood-server --lib telemetry::document` regenerates it.*
 
 The metrics at `/metrics` of `http.listener` (by default `http://127.0.0.1:9644/metrics`), in Prometheus' text format.
-Every metric has a native name. Some are also served under the names that existing dashboards for Kafka use, so that these
-work without changes: the names of the JMX exporter with Strimzi's rules (`jmx`), and those of kafka_exporter (`exporter`).
+Every metric has a native name. Some are also served under the names that existing dashboards for Kafka use:
+the names of the JMX exporter with Strimzi's rules (`jmx`), and those of kafka_exporter (`exporter`).
 `metrics.compat` selects these sets.
+
+Metrics marked *debug* need `metrics.recording.level=DEBUG`, under all their names. Dashboards for Kafka use some of them
+in their panels for partitions and offsets.
 
 For topic counters, the JMX exporter's name without a label has the sum over all topics, as in Kafka. The native name has
 no such sum; calculate it in the query.
@@ -71,7 +75,13 @@ fn table(text: &mut String, title: &str, definitions: &[MetricDefinition]) {
         let help = definition.help.trim().replace('\n', " ");
         let name = definition.name;
         let kind = definition.kind.name();
-        let _ = writeln!(text, "| `{name}{labels}` | {kind} | {help} | {} |", aliases.join(", "));
+        let level = match definition.kind {
+            _ if !is_detail(definition) => "",
+            MetricKind::Counter => ", *debug* while 0",
+            _ => ", *debug*",
+        };
+        let aliases = aliases.join(", ");
+        let _ = writeln!(text, "| `{name}{labels}` | {kind}{level} | {help} | {aliases} |");
     }
 }
 

@@ -37,7 +37,7 @@ pub struct Metrics {
     pub software: Arc<Software>,
 }
 
-/// The limits on the counted metrics of a page.
+/// The limits on the metrics of a page.
 #[derive(Debug)]
 pub struct PageLimits<'a> {
     /// The number of topics up to which all are listed.
@@ -46,6 +46,8 @@ pub struct PageLimits<'a> {
     pub chosen_topics: BTreeSet<&'a str>,
     /// The maximum number of pairs of a share group and a topic.
     pub queues_max: usize,
+    /// True to include the metrics that need `metrics.recording.level=DEBUG`.
+    pub has_details: bool,
 }
 
 impl Metrics {
@@ -97,7 +99,7 @@ impl Metrics {
         limits: &PageLimits<'_>,
         observe: impl FnOnce(&mut Page),
     ) -> String {
-        let mut page = Page::new(compat);
+        let mut page = Page::new(compat).with_details(limits.has_details);
         self.totals.write(&[], &mut page);
         for (listener, metrics) in self.listeners.all() {
             metrics.write(&[&listener], &mut page);
@@ -176,7 +178,8 @@ mod tests {
     }
 
     fn limits<'a>(topics_max: usize, chosen: &[&'a str]) -> PageLimits<'a> {
-        PageLimits { topics_max, chosen_topics: chosen.iter().copied().collect(), queues_max: 9 }
+        let chosen_topics = chosen.iter().copied().collect();
+        PageLimits { topics_max, chosen_topics, queues_max: 9, has_details: false }
     }
 
     #[test]

@@ -22,6 +22,7 @@ pub mod choices;
 mod counter;
 mod definition;
 pub mod definitions;
+mod details;
 pub mod document;
 mod family;
 mod histogram;
@@ -34,6 +35,7 @@ mod process;
 pub mod queues;
 mod recent;
 mod registry;
+mod samples;
 mod software;
 mod traffic;
 

@@ -4,37 +4,33 @@
 //! samples of a name under one `# HELP` and one `# TYPE`. Each sample is written under its native
 //! name and under all enabled aliases.
 
-use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::collections::HashMap;
 
 use super::definition::{Compat, MetricDefinition, MetricKind};
+use super::details::is_detail;
+use super::samples::{Line, Samples, push_number};
 
 /// The label value of a series that stands for everything that is not listed. No topic can have
 /// this name.
 pub const OTHERS: &str = "(others)";
 
-/// The maximum number of series for a name. Further ones are dropped and counted.
-const SERIES_MAX: usize = 100_000;
-
-/// The maximum total size of the series for a name. Further series are dropped. The limit is needed
-/// because clients choose some label values.
-const BYTES_MAX: usize = 16 << 20;
-
-#[derive(Debug)]
-struct Samples {
-    definition: &'static MetricDefinition,
-    kind: MetricKind,
-    lines: String,
-    series: usize,
-}
-
 /// A page under construction.
 #[derive(Debug)]
 pub struct Page {
     compat: Vec<Compat>,
+    has_details: bool,
     is_native: bool,
-    names: BTreeMap<&'static str, Samples>,
+    /// By the name in the definition.
+    metrics: HashMap<&'static str, MetricSamples>,
     dropped: usize,
+}
+
+/// The samples of one metric, under each of its enabled names.
+#[derive(Debug)]
+struct MetricSamples {
+    is_detail: bool,
+    own: Option<Samples>,
+    aliases: Vec<Samples>,
 }
 
 impl Page {
@@ -43,15 +39,23 @@ impl Page {
 
     /// Creates an empty page with native names and the aliases in `compat`.
     pub fn new(compat: &[Compat]) -> Self {
-        Self { compat: compat.to_vec(), is_native: true, names: BTreeMap::new(), dropped: 0 }
+        Self {
+            compat: compat.to_vec(),
+            has_details: false,
+            is_native: true,
+            metrics: HashMap::new(),
+            dropped: 0,
+        }
+    }
+
+    /// Sets whether the page has the metrics that are omitted by default.
+    pub(super) fn with_details(self, has_details: bool) -> Self {
+        Self { has_details, ..self }
     }
 
     /// Adds a sample. `labels` has the values of the metric's labels, in the same order.
     pub fn sample(&mut self, definition: &'static MetricDefinition, labels: &[&str], value: f64) {
-        self.under_each_name(definition, labels, |samples, name, labels| {
-            let _ = writeln!(samples.lines, "{name}{} {}", braced(labels, None), number(value));
-            samples.series += 1;
-        });
+        self.add(definition, Line { suffix: "", labels, last_label: None, value });
     }
 
     /// Adds a histogram: each bucket's upper bound in seconds with its cumulative count, and the
@@ -63,37 +67,33 @@ impl Page {
         buckets: &[(f64, u64)],
         sum: f64,
     ) {
+        let mut bound_text = String::new();
+        for &(bound, count) in buckets {
+            bound_text.clear();
+            push_number(&mut bound_text, bound);
+            let last_label = Some(("le", bound_text.as_str()));
+            self.add(
+                definition,
+                Line { suffix: "_bucket", labels, last_label, value: count as f64 },
+            );
+        }
         let count = buckets.last().map_or(0, |(_, count)| *count);
-        self.under_each_name(definition, labels, |samples, name, labels| {
-            for (bound, count) in buckets {
-                let labels = braced(labels, Some(("le", &number(*bound))));
-                let _ = writeln!(samples.lines, "{name}_bucket{labels} {count}");
-            }
-            let plain = braced(labels, None);
-            let _ = writeln!(samples.lines, "{name}_sum{plain} {}", number(sum));
-            let _ = writeln!(samples.lines, "{name}_count{plain} {count}");
-            samples.series += buckets.len() + 2;
-        });
+        self.sum_and_count(definition, labels, (sum, count));
     }
 
-    /// Adds a summary: the values of some quantiles, and the sum and count of all values.
+    /// Adds a summary: some quantiles with their values, and the sum and count of all values.
     pub fn summary(
         &mut self,
         definition: &'static MetricDefinition,
         labels: &[&str],
         quantiles: &[(&str, f64)],
-        (sum, count): (f64, u64),
+        totals: (f64, u64),
     ) {
-        self.under_each_name(definition, labels, |samples, name, labels| {
-            for (quantile, value) in quantiles {
-                let labels = braced(labels, Some(("quantile", *quantile)));
-                let _ = writeln!(samples.lines, "{name}{labels} {}", number(*value));
-            }
-            let plain = braced(labels, None);
-            let _ = writeln!(samples.lines, "{name}_sum{plain} {}", number(sum));
-            let _ = writeln!(samples.lines, "{name}_count{plain} {count}");
-            samples.series += quantiles.len() + 2;
-        });
+        for &(quantile, value) in quantiles {
+            let last_label = Some(("quantile", quantile));
+            self.add(definition, Line { suffix: "", labels, last_label, value });
+        }
+        self.sum_and_count(definition, labels, totals);
     }
 
     /// Returns whether these aliases are enabled. Use it to skip metrics that are expensive to
@@ -114,72 +114,67 @@ impl Page {
     pub fn finish(mut self, dropped_series: &'static MetricDefinition) -> String {
         let dropped = self.dropped as f64;
         self.sample(dropped_series, &[], dropped);
-        let mut text = String::new();
-        for (name, samples) in &self.names {
-            let help = samples.definition.help.trim().replace('\\', "\\\\").replace('\n', " ");
-            let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} {}\n", samples.kind.name());
-            text.push_str(&samples.lines);
+        let mut all = Vec::<&Samples>::new();
+        for metric in self.metrics.values() {
+            all.extend(metric.own.iter().chain(&metric.aliases));
+        }
+        all.sort_unstable_by_key(|samples| samples.name);
+        let mut text = String::with_capacity(all.iter().map(|samples| samples.text().len()).sum());
+        for samples in all {
+            text.push_str(samples.text());
         }
         text
     }
 
-    fn under_each_name(
+    fn sum_and_count(
         &mut self,
         definition: &'static MetricDefinition,
-        values: &[&str],
-        write: impl Fn(&mut Samples, &str, &[(&str, &str)]),
+        labels: &[&str],
+        (sum, count): (f64, u64),
     ) {
-        let own: Vec<&str> = definition.labels().collect();
-        let is_wanted =
-            self.is_native && definition.family.is_none_or(|family| self.compat.contains(&family));
-        let native = is_wanted.then_some((definition.name, own.as_slice(), definition.kind));
-        let wanted = definition.aliases.iter().filter(|alias| self.compat.contains(&alias.compat));
-        let aliases = wanted.map(|alias| {
-            let labels = if alias.labels.is_empty() { own.as_slice() } else { alias.labels };
-            (alias.name, labels, alias.kind.unwrap_or(definition.kind))
-        });
-        for (name, labels, kind) in native.into_iter().chain(aliases) {
-            let samples = self.names.entry(name).or_insert_with(|| Samples {
-                definition,
-                kind,
-                lines: String::new(),
-                series: 0,
-            });
-            if samples.series >= SERIES_MAX || samples.lines.len() >= BYTES_MAX {
+        for (suffix, value) in [("_sum", sum), ("_count", count as f64)] {
+            self.add(definition, Line { suffix, labels, last_label: None, value });
+        }
+    }
+
+    /// Adds a line under each enabled name of its metric.
+    fn add(&mut self, definition: &'static MetricDefinition, line: Line<'_>) {
+        let entry = self.metrics.entry(definition.name);
+        let metric = entry.or_insert_with(|| MetricSamples::new(definition, &self.compat));
+        let has_counted = definition.kind == MetricKind::Counter && line.value > 0.0;
+        if metric.is_detail && !self.has_details && !has_counted {
+            return;
+        }
+        let own = metric.own.as_mut().filter(|_| self.is_native);
+        for samples in own.into_iter().chain(&mut metric.aliases) {
+            if samples.is_full() {
                 self.dropped += 1;
-                continue;
+            } else {
+                samples.push(&line);
             }
-            let pairs: Vec<(&str, &str)> =
-                labels.iter().copied().zip(values.iter().copied()).collect();
-            write(samples, name, &pairs);
         }
     }
 }
 
-/// Formats labels as `{topic="a",le="0.1"}`, with `extra` last. Returns an empty string if there
-/// are none.
-fn braced(labels: &[(&str, &str)], extra: Option<(&str, &str)>) -> String {
-    let mut text = String::new();
-    for (name, value) in labels.iter().copied().chain(extra) {
-        let separator = if text.is_empty() { '{' } else { ',' };
-        let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-        let _ = write!(text, "{separator}{name}=\"{value}\"");
+impl MetricSamples {
+    fn new(definition: &'static MetricDefinition, compat: &[Compat]) -> Self {
+        let has_own_name = definition.family.is_none_or(|family| compat.contains(&family));
+        let aliases = definition.aliases.iter().filter(|alias| compat.contains(&alias.compat));
+        Self {
+            is_detail: is_detail(definition),
+            own: has_own_name.then(|| Samples::new(definition)),
+            aliases: aliases.map(|alias| Samples::of_alias(definition, alias)).collect(),
+        }
     }
-    if !text.is_empty() {
-        text.push('}');
-    }
-    text
-}
-
-fn number(value: f64) -> String {
-    if value == f64::INFINITY { "+Inf".into() } else { value.to_string() }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::definitions::{BUILD_INFO, PARTITION_SIZE};
     use super::*;
-    use crate::telemetry::definitions::DROPPED_SERIES;
+    use crate::telemetry::definitions::{
+        BUILD_INFO, DROPPED_SERIES, GROUP_MEMBERS, PARTITION_SIZE,
+    };
+    use crate::telemetry::samples::BYTES_MAX;
 
     #[test]
     fn samples_are_grouped_by_name() {
@@ -214,10 +209,17 @@ mod tests {
 
     #[test]
     fn label_values_are_escaped() {
-        assert_eq!(
-            braced(&[("a", "x\"y\\z\n")], Some(("le", &number(f64::INFINITY)))),
-            "{a=\"x\\\"y\\\\z\\n\",le=\"+Inf\"}"
-        );
+        let mut page = Page::new(&[]);
+        page.histogram(&GROUP_MEMBERS, &["ä\"y\\z\n"], &[(0.25, 1), (f64::INFINITY, 2)], 0.5);
+        let text = page.finish(&DROPPED_SERIES);
+        let lines = text.lines().filter_map(|line| line.strip_prefix(GROUP_MEMBERS.name));
+        let expected = [
+            r#"_bucket{group="ä\"y\\z\n",le="0.25"} 1"#,
+            r#"_bucket{group="ä\"y\\z\n",le="+Inf"} 2"#,
+            r#"_sum{group="ä\"y\\z\n"} 0.5"#,
+            r#"_count{group="ä\"y\\z\n"} 2"#,
+        ];
+        assert_eq!(Vec::from_iter(lines), expected);
     }
 
     #[test]
@@ -225,7 +227,7 @@ mod tests {
         let mut page = Page::new(&[]);
         let label = "x".repeat(BYTES_MAX / 64);
         for _ in 0..100 {
-            page.sample(&crate::telemetry::definitions::GROUP_MEMBERS, &[&label], 1.0);
+            page.sample(&GROUP_MEMBERS, &[&label], 1.0);
         }
         assert_eq!(page.dropped, 36);
     }

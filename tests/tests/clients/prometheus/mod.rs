@@ -6,7 +6,7 @@ mod targets;
 
 use regex::Regex;
 use sapwood_tests::metrics::{
-    AFTER_A_LOSS, MetricsFixture, OF_LINKS, OF_QUEUES, WHILE_CATCHING_UP,
+    AFTER_A_LOSS, ALL_METRICS, MetricsFixture, OF_LINKS, OF_QUEUES, WHILE_CATCHING_UP,
 };
 use sapwood_tests::peers::go_program;
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
@@ -158,7 +158,7 @@ fn committed(path: &str) -> String {
 
 #[tokio::test]
 async fn every_expression_of_dashboards_and_alerts_has_data() {
-    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let fixture = MetricsFixture::begin(&[ALL_METRICS]).await.expect("a broker with metrics");
     let prometheus = Prometheus::watching(&[fixture.http]).expect("a Prometheus");
     let dashboard = dashboard();
     let rules = prometheus.rules().expect("the rules");
@@ -220,7 +220,7 @@ fn names(definition: &MetricDefinition) -> Vec<&'static str> {
 
 #[tokio::test]
 async fn promtool_accepts_the_names_of_our_own_metrics() {
-    let fixture = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let fixture = MetricsFixture::begin(&[ALL_METRICS]).await.expect("a broker with metrics");
     let page = get(fixture.http, "/metrics").expect("the page").body;
     let output = lint(&page).expect("promtool");
     let output: BTreeSet<&str> = output.iter().map(String::as_str).collect();

@@ -42,6 +42,7 @@ impl Monitored {
             properties
                 .set("http.listener", &http[id - 1].to_string())
                 .set("ssl.keystore.location", &text(&key_store))
+                .set("metrics.recording.level", "DEBUG")
                 .set("leader.imbalance.check.interval.seconds", "1")
                 .set("log.segment.bytes", "1048576")
                 .set("log.verify.interval.ms", "2000");
