@@ -1,6 +1,7 @@
 //! Aborted transactions, for read-committed consumers.
 
 use std::io;
+use std::ops::Range;
 
 use protocol::ids::Offset;
 
@@ -28,18 +29,25 @@ impl AbortedSearch {
     /// Returns the aborted transactions with records before `up_to`, which is at most the last
     /// stable offset. This blocks.
     pub fn run(&self, up_to: Offset) -> io::Result<Vec<AbortedTransaction>> {
-        self.collect(up_to, Access::Blocking)
+        self.segments.aborted_in(self.from..up_to, Access::Blocking)
     }
 
     /// Like [`Self::run`], if that does not require waiting for a device.
     pub fn try_resident(&self, up_to: Offset) -> Option<Vec<AbortedTransaction>> {
-        self.collect(up_to, Access::Resident).ok()
+        self.segments.aborted_in(self.from..up_to, Access::Resident).ok()
     }
+}
 
-    fn collect(&self, up_to: Offset, access: Access) -> io::Result<Vec<AbortedTransaction>> {
+impl Segments {
+    /// Returns the aborted transactions with records in a range.
+    pub(super) fn aborted_in(
+        &self,
+        range: Range<Offset>,
+        access: Access,
+    ) -> io::Result<Vec<AbortedTransaction>> {
         let mut found = Vec::new();
-        for segment in self.segments.with_aborts(self.from) {
-            if segment.collect_aborted(&(self.from..up_to), access, &mut found)? == Search::Done {
+        for segment in self.with_aborts(range.start) {
+            if segment.collect_aborted(&range, access, &mut found)? == Search::Done {
                 break;
             }
         }

@@ -11,15 +11,17 @@ use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::{Offset, TimestampMs};
 
 use super::Log;
-use super::aborted::AbortedSearch;
 use super::catalog::Segments;
 use crate::disk::{AnyDisk, Disk, is_resource_exhausted};
 use crate::segment::name::{FileKind, FileName, FileState};
-use crate::segment::{Segment, View};
+use crate::segment::{Access, PositionedHeader, Segment, View, Walk};
 
 /// The number of offsets within which a search for the first unread record skips aborted ones. This
 /// limits its cost.
 const ABORTED_OFFSETS_MAX: i64 = 10_000;
+
+/// The distance up to which a search walks on to its next offset, instead of using the index.
+const WALKED_BYTES_MAX: i64 = 16 * 1024;
 
 /// The age and the size of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +53,6 @@ pub struct Unread {
 #[derive(Debug)]
 pub struct UnreadSearch {
     segments: Segments,
-    aborted: AbortedSearch,
     from: Offset,
     up_to: Offset,
     /// The largest timestamp in the active segment.
@@ -104,51 +105,95 @@ impl Log {
     pub fn first_unread(&self, from: Offset, up_to: Offset) -> UnreadSearch {
         let from = from.max(self.offsets.start);
         let largest = self.active.largest().map(|largest| largest.timestamp);
-        let aborted = self.aborted_from(from);
-        UnreadSearch { segments: self.segments_for(from), aborted, from, up_to, largest }
+        UnreadSearch { segments: self.segments_for(from), from, up_to, largest }
     }
 }
 
 impl UnreadSearch {
     /// Runs the search. This blocks. Returns `None` if there is no such record.
     pub fn run(&self) -> io::Result<Option<Unread>> {
-        let Some((number, header)) = self.first_unaborted()? else { return Ok(None) };
-        let view = self.segments.view(number);
-        let is_first =
-            header.base_offset >= self.from && header.timestamp_type() == TimestampType::CreateTime;
-        let timestamp = if is_first {
-            header.base_timestamp.min(header.max_timestamp)
-        } else {
-            header.max_timestamp
+        self.run_from_each(&[self.from]).pop().expect("each offset has a result")
+    }
+
+    /// Runs the search from each of these ascending offsets, and returns a result for each. Offsets
+    /// that are close to each other share one walk over the batches. This blocks.
+    pub fn run_from_each(&self, offsets: &[Offset]) -> Vec<io::Result<Option<Unread>>> {
+        let mut results = Vec::with_capacity(offsets.len());
+        while results.len() < offsets.len() {
+            if let Err(error) = self.run_from_next(offsets, &mut results) {
+                results.push(Err(error));
+            }
+        }
+        results
+    }
+
+    /// Adds the result for the first offset that has none, and for those that follow it closely.
+    fn run_from_next(
+        &self,
+        offsets: &[Offset],
+        results: &mut Vec<io::Result<Option<Unread>>>,
+    ) -> io::Result<()> {
+        let from = offsets[results.len()].max(self.from);
+        let Some((number, first)) = self.first_unaborted(from)? else {
+            results.push(Ok(None));
+            return Ok(());
         };
+        let view = self.segments.view(number);
         let max_timestamp = if number == self.segments.newest() {
             or_write_time(self.largest, &view.segment)?
         } else {
             max_timestamp(&view)?
         };
-        Ok(Some(Unread {
-            offset: header.base_offset.max(self.from),
-            timestamp: if timestamp.get() < 0 { max_timestamp } else { timestamp },
+        let later_bytes = self.segments.bytes_after(number);
+        let unread = |from: Offset, header: &BatchHeader| Unread {
+            offset: header.base_offset.max(from),
+            timestamp: timestamp_from(from, header).unwrap_or(max_timestamp),
             max_timestamp,
-            later_bytes: self.segments.bytes_after(number),
-        }))
+            later_bytes,
+        };
+        let mut header = first.header;
+        results.push(Ok(Some(unread(from, &header))));
+
+        let mut walk = Walk::new(&view.segment, first.end(), view.size, Access::Blocking).short();
+        // A batch of a transaction may be aborted, which only a search of its own finds out.
+        while !header.is_transactional()
+            && let Some(offset) = offsets.get(results.len())
+        {
+            let from = self.from.max(*offset);
+            if from >= self.up_to || !is_near(from, &header) {
+                break;
+            }
+            if from <= header.last_offset() {
+                results.push(Ok(Some(unread(from, &header))));
+                continue;
+            }
+            // Anything unusual, including damage, is left to the search for the next offset.
+            let Ok(Some(next)) = walk.next() else { break };
+            let range = header.next_offset()..view.end.min(self.up_to);
+            if next.header.is_control() || !range.contains(&next.header.last_offset()) {
+                break;
+            }
+            header = next.header;
+        }
+        Ok(())
     }
 
     /// Like [`Self::first_batch`], but skips aborted batches. It reads the transaction indexes only
     /// if it meets a transaction.
-    fn first_unaborted(&self) -> io::Result<Option<(usize, BatchHeader)>> {
-        let limit = match self.first_batch(|_| true)? {
-            Some((_, first)) if first.is_transactional() => {
-                Offset(first.base_offset.get().saturating_add(ABORTED_OFFSETS_MAX)).min(self.up_to)
+    fn first_unaborted(&self, from: Offset) -> io::Result<Option<(usize, PositionedHeader)>> {
+        let limit = match self.first_batch(from, |_| true)? {
+            Some((_, first)) if first.header.is_transactional() => {
+                let base = first.header.base_offset.get();
+                Offset(base.saturating_add(ABORTED_OFFSETS_MAX)).min(self.up_to)
             }
             other => return Ok(other),
         };
         // The first offset of each aborted transaction, by its producer and its marker.
         let mut starts = BTreeMap::new();
-        for aborted in self.aborted.run(limit)? {
+        for aborted in self.segments.aborted_in(from..limit, Access::Blocking)? {
             starts.insert((aborted.producer_id, aborted.marker_offset), aborted.first_offset);
         }
-        self.first_batch(|header| {
+        self.first_batch(from, |header| {
             let next = starts.range((header.producer_id, header.base_offset)..).next();
             let is_aborted = next.is_some_and(|((producer, _), start)| {
                 *producer == header.producer_id && *start <= header.base_offset
@@ -157,23 +202,45 @@ impl UnreadSearch {
         })
     }
 
-    /// Returns the first wanted batch of records in the range, and the number of its segment.
+    /// Returns the first wanted batch of records from an offset on, and the number of its segment.
     fn first_batch(
         &self,
+        from: Offset,
         is_wanted: impl Fn(&BatchHeader) -> bool,
-    ) -> io::Result<Option<(usize, BatchHeader)>> {
-        if self.from >= self.up_to {
+    ) -> io::Result<Option<(usize, PositionedHeader)>> {
+        if from >= self.up_to {
             return Ok(None);
         }
         let is_unread = |header: &BatchHeader| !header.is_control() && is_wanted(header);
-        for number in self.segments.number_of(self.from)..=self.segments.newest() {
-            if let Some(batch) = self.segments.view(number).peek(self.from, is_unread)? {
+        for number in self.segments.number_of(from)..=self.segments.newest() {
+            if let Some(batch) = self.segments.view(number).peek(from, is_unread)? {
                 let is_in_range = batch.header.base_offset < self.up_to;
-                return Ok(is_in_range.then_some((number, batch.header)));
+                return Ok(is_in_range.then_some((number, batch)));
             }
         }
         Ok(None)
     }
+}
+
+/// Returns whether a walk from a batch soon reaches an offset, if the next batches are like it.
+fn is_near(offset: Offset, header: &BatchHeader) -> bool {
+    let offsets_between = offset.get().saturating_sub(header.next_offset().get());
+    let offsets_in_batch = header.next_offset().get() - header.base_offset.get();
+    let batch_bytes = header.size_in_bytes() as i64;
+    offsets_between.saturating_mul(batch_bytes) <= WALKED_BYTES_MAX * offsets_in_batch
+}
+
+/// Returns the timestamp of a batch's first record if that is unread, or else its largest one.
+/// Returns `None` if the records have no timestamps.
+fn timestamp_from(from: Offset, header: &BatchHeader) -> Option<TimestampMs> {
+    let is_first =
+        header.base_offset >= from && header.timestamp_type() == TimestampType::CreateTime;
+    let timestamp = if is_first {
+        header.base_timestamp.min(header.max_timestamp)
+    } else {
+        header.max_timestamp
+    };
+    (timestamp.get() >= 0).then_some(timestamp)
 }
 
 /// Returns the file times of the newest segments, by base offset, as far as they lie after `now`.

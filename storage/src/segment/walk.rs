@@ -105,7 +105,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Makes a walk that is likely to end soon read fewer bytes, with more calls.
-    pub(super) fn short(self) -> Self {
+    pub(crate) fn short(self) -> Self {
         Self { small_reads: SMALL_READS, ..self }
     }
 

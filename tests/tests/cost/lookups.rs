@@ -163,3 +163,44 @@ fn a_large_transaction_index_is_searched_in_its_file_and_still_reveals_damage() 
     disk.corrupt(&index, producer_of_first).expect("within the file");
     assert_eq!(search(0).expect_err("the index is damaged").kind(), ErrorKind::InvalidData);
 }
+
+#[test]
+fn one_search_from_many_offsets_finds_what_a_search_from_each_finds() {
+    let _shared = PROCESS.read();
+    let log = restarted(&MemDisk::new(), 30_000, |log| {
+        for round in 0..40 {
+            for records in [1, 1, 7, 1, 30, 2] {
+                let mut batch = BatchBuilder::new(BatchOptions::default());
+                for record in 0..records {
+                    let timestamp = TimestampMs(log.end_offset().get() + record);
+                    batch.append(timestamp, None, Some([b'x'; 100].as_slice()), &[]);
+                }
+                let batch = batch.build(Offset::ZERO).expect("a batch");
+                append(log, batch, Origin::Client { verified: true });
+            }
+            abort(log, round);
+        }
+    });
+    assert!(log.segments().count() > 3);
+    let end = log.end_offset().get();
+    for (start, up_to, step) in [(0, end, 1), (0, end, 13), (0, end, 170), (100, end - 50, 3)] {
+        let search = |from: Offset| log.first_unread(from.max(Offset(start)), Offset(up_to));
+        let offsets = Vec::from_iter((-1..end + 5).step_by(step).map(Offset));
+        let together = search(Offset::ZERO).run_from_each(&offsets);
+        assert_eq!(together.len(), offsets.len());
+        for (from, found) in offsets.iter().zip(together) {
+            let alone = search(*from).run().expect("searched");
+            assert_eq!(found.expect("searched"), alone, "from {from}, in steps of {step}");
+        }
+    }
+}
+
+#[test]
+fn offsets_that_are_close_together_share_their_reads() {
+    let _shared = PROCESS.read();
+    let log = with_records(5_000, 1 << 20);
+    let offsets = Vec::from_iter((1_000..3_000).map(Offset));
+    let search = log.first_unread(Offset::ZERO, log.end_offset());
+    let bytes = allocated_by(|| drop(search.run_from_each(&offsets)));
+    assert!(bytes < 200 * offsets.len() as isize, "{bytes} bytes");
+}

@@ -93,6 +93,8 @@ requests! {
     DescribeGroup => DescribedGroup;
     /// Lists groups. Every coordinator is asked, and the responses are merged.
     ListGroups => ListGroupsReply;
+    /// Describes many groups with their offsets.
+    SampleGroups => Result<Vec<SampledGroup>, ApiError>;
 }
 
 impl Request {
@@ -116,7 +118,7 @@ impl Request {
             Self::OffsetDelete(request) => Some(&request.group),
             Self::DeleteGroup(request) => Some(&request.group),
             Self::DescribeGroup(request) => Some(&request.group),
-            Self::EndStaged(_) | Self::ListGroups(_) => None,
+            Self::EndStaged(_) | Self::ListGroups(_) | Self::SampleGroups(_) => None,
         }
     }
 
@@ -169,6 +171,7 @@ impl Request {
                 Reply::DescribeGroup(DescribedGroup::dead(error, request.group))
             }
             Self::ListGroups(_) => Reply::ListGroups(ListGroupsReply { error, groups: Vec::new() }),
+            Self::SampleGroups(_) => Reply::SampleGroups(Err(without_message(error))),
         }
     }
 }
@@ -221,6 +224,7 @@ impl Reply {
                 Self::DescribeGroup(DescribedGroup::dead(error, reply.group))
             }
             Self::ListGroups(_) => Self::ListGroups(ListGroupsReply { error, groups: Vec::new() }),
+            Self::SampleGroups(_) => Self::SampleGroups(Err(without_message(error))),
         }
     }
 }

@@ -6,7 +6,10 @@ use protocol::ErrorCode;
 
 use super::ids::GroupId;
 use super::machine::Coordinator;
-use super::messages::{DescribedGroup, DescribedRoster, ListGroups, ListGroupsReply, ListedGroup};
+use super::messages::{
+    DescribedGroup, DescribedRoster, ListGroups, ListGroupsReply, ListedGroup, SampledGroup,
+};
+use super::offsets::all_offsets;
 use super::state::GroupState;
 use super::subscription;
 
@@ -52,6 +55,22 @@ impl Coordinator {
             ),
             _ => DescribedRoster::Other,
         }
+    }
+
+    /// Describes those of these groups that exist.
+    pub(super) fn sample(&self, ids: &[GroupId]) -> Vec<SampledGroup> {
+        let mut groups = Vec::with_capacity(ids.len());
+        for id in ids {
+            let Some(listed) = self.summary(id) else { continue };
+            groups.push(SampledGroup {
+                listed,
+                classic: self.describe(id.clone()),
+                consumers: self.describe_consumers(id.clone()),
+                roster: self.describe_roster(id),
+                offsets: self.stored.group(id).map(all_offsets).unwrap_or_default(),
+            });
+        }
+        groups
     }
 
     fn summary(&self, id: &GroupId) -> Option<ListedGroup> {

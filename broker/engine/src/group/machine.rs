@@ -161,6 +161,7 @@ impl Coordinator {
             }
             Request::DescribeGroup(request) => Reply::DescribeGroup(self.describe(request.group)),
             Request::ListGroups(request) => Reply::ListGroups(self.list(&request)),
+            Request::SampleGroups(request) => Reply::SampleGroups(Ok(self.sample(&request.groups))),
         };
         out.commit_then(Output { ticket, reply });
     }

@@ -183,7 +183,8 @@ fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
     FetchedTopic { name, id, partitions }
 }
 
-fn all_offsets(group: &StoredGroup) -> Vec<FetchedTopic> {
+/// Returns all committed offsets of a group, except those in deleted topics.
+pub(super) fn all_offsets(group: &StoredGroup) -> Vec<FetchedTopic> {
     let topics = group.offsets.iter().filter(|(name, _)| !name.starts_with(Trash::PREFIX)).map(
         |(name, partitions)| {
             let id = partitions.values().next().map_or(TopicId::ZERO, |commit| commit.topic_id);

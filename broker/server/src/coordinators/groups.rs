@@ -1,10 +1,13 @@
 //! The group coordinators of this broker, and the requests to them.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 
 use engine::group::{
-    self, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request, TypedRequest,
+    self, EndStaged, GroupId, Input, ListGroups, ListGroupsReply, Output, Request, SampleGroups,
+    SampledGroup, TypedRequest,
 };
+use engine::machine::ApiError;
 use protocol::ErrorCode;
 use protocol::extension::Dropouts;
 use protocol::ids::PartitionIndex;
@@ -41,6 +44,27 @@ impl Groups {
             answer::<ListGroups>(reply)
         };
         self.all().into_iter().map(send).collect()
+    }
+
+    /// Asks the coordinators of these groups to describe them, with one request for each
+    /// coordinator. Groups whose coordinator is on another broker are left out.
+    pub(super) fn sample(
+        &self,
+        ids: Vec<GroupId>,
+    ) -> Vec<impl Future<Output = Result<Vec<SampledGroup>, ApiError>> + Send + use<>> {
+        let mut by_partition = BTreeMap::<PartitionIndex, Vec<GroupId>>::new();
+        for id in ids {
+            if let Some(coordinator) = self.of(&id) {
+                by_partition.entry(coordinator.hosted.id.partition).or_default().push(id);
+            }
+        }
+        let mut replies = Vec::new();
+        for (partition, groups) in by_partition {
+            let request = SampleGroups { groups }.into();
+            let reply = self.call_at(self.at(partition), |ticket| Input::Request(ticket, request));
+            replies.push(answer::<SampleGroups>(reply));
+        }
+        replies
     }
 
     /// Asks the group coordinator in this partition to commit or abort the offsets that a

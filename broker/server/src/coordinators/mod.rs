@@ -14,6 +14,7 @@ mod markers;
 pub mod positions;
 pub(crate) mod producer_ids;
 mod reservations;
+mod retention_estimate;
 pub(crate) mod share_calls;
 mod share_states;
 mod topic_history;

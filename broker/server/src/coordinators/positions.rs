@@ -6,8 +6,8 @@ use std::time::Duration;
 use engine::group::consumer::ConsumerGroupState;
 use engine::group::share::ShareGroup;
 use engine::group::{
-    DescribeConsumers, DescribeGroup, DescribeRoster, DescribedConsumerGroup, DescribedGroup,
-    DescribedRoster, GroupId, GroupState, ListGroups, ListedGroup, OffsetFetch, OffsetFetchReply,
+    DescribedConsumerGroup, DescribedGroup, DescribedRoster, FetchedTopic, GroupId, GroupState,
+    ListGroups, ListedGroup, SampledGroup,
 };
 use engine::metadata::Image;
 use futures::future;
@@ -135,76 +135,68 @@ pub(super) async fn list(coordinators: &Coordinators) -> Vec<ListedGroup> {
     listed
 }
 
-/// Returns these groups with their positions, without those that are gone, or whose coordinator
-/// does not respond in time.
+/// Returns these groups with their positions, sorted by name, without those that are gone, or whose
+/// coordinator does not respond in time.
 pub(super) async fn describe(coordinators: &Coordinators, listed: Vec<ListedGroup>) -> Vec<Group> {
-    // Send all requests before waiting for a reply, so that they all wait for the same sync.
-    let groups: Vec<_> = listed.into_iter().map(|listed| group(coordinators, listed)).collect();
-    let (mut groups, rosters): (Vec<_>, Vec<_>) =
-        await_sequentially(groups).await.into_iter().flatten().unzip();
-    let shares = groups.iter_mut().zip(&rosters).filter_map(|(group, roster)| match roster {
-        DescribedRoster::Share(share) => Some(add_starts(coordinators, group, share)),
-        _ => None,
-    });
-    future::join_all(shares.collect::<Vec<_>>()).await;
+    let mut groups = Vec::with_capacity(listed.len());
+    let mut shares = Vec::new();
+    let ids = listed.into_iter().map(|listed| listed.group).collect();
+    // All timeouts begin now, so that several hung coordinators cost only one of them.
+    let replies = coordinators.groups.sample(ids).into_iter();
+    let replies = Vec::from_iter(replies.map(|reply| timeout(COORDINATOR_TIMEOUT, reply)));
+    for reply in replies {
+        let Ok(Ok(all_sampled)) = reply.await else { continue };
+        let image = coordinators.node.image();
+        for sampled in all_sampled {
+            let group = group(&image, &sampled);
+            match sampled.roster {
+                DescribedRoster::Share(share) => {
+                    shares.push(with_starts(coordinators, group, share))
+                }
+                _ => groups.push(group),
+            }
+        }
+    }
+    groups.extend(future::join_all(shares).await);
+    groups.sort_by_cached_key(|group| group.id.clone());
     groups
 }
 
-/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond
-/// in time.
-fn group(
-    coordinators: &Coordinators,
-    listed: ListedGroup,
-) -> impl Future<Output = Option<(Group, DescribedRoster)>> {
-    let groups = &coordinators.groups;
-    let ListedGroup { group: id, kind, .. } = listed;
-    let classic = groups.call(DescribeGroup { group: id.clone() });
-    let consumers = groups.call(DescribeConsumers { group: id.clone() });
-    let roster = groups.call(DescribeRoster { group: id.clone() });
-    let fetch =
-        OffsetFetch { group: id.clone(), member: None, topics: None, require_stable: false };
-    let replies =
-        timeout(COORDINATOR_TIMEOUT, future::join4(classic, consumers, roster, groups.call(fetch)));
-    async move {
-        let (classic, consumers, roster, fetched) = replies.await.ok()?;
-        let roster = roster.ok()?;
-        let (state, members) = match (&roster, classic.state, consumers.state) {
-            (DescribedRoster::Share(group), ..) => (group.state(), group.members.len()),
-            (DescribedRoster::Streams(group, _), ..) => (group.state(), group.members.len()),
-            (_, GroupState::Dead, ConsumerGroupState::Dead) => return None,
-            (_, GroupState::Dead, state) => (state.name(), consumers.members.len()),
-            (_, state, _) => (state.name(), classic.members.len()),
-        };
-        let assigned = assigned(&coordinators.node.image(), &classic, &consumers);
-        let is_stable =
-            classic.state == GroupState::Stable || consumers.state == ConsumerGroupState::Stable;
-        let assigned_topics = assigned
-            .iter()
-            .filter(|_| is_stable)
-            .map(|partition| partition.topic.clone())
-            .collect();
-        let mut positions = positions(fetched);
-        add_uncommitted(&mut positions, assigned);
-        Some((
-            Group {
-                id,
-                kind,
-                state,
-                members,
-                dropouts: 0,
-                positions,
-                has_all_positions: true,
-                assigned_topics,
-                backlogs: Vec::new(),
-            },
-            roster,
-        ))
+/// Returns a group with the positions of its committed offsets and its assigned partitions.
+fn group(image: &Image, sampled: &SampledGroup) -> Group {
+    let SampledGroup { listed, classic, consumers, roster, offsets } = sampled;
+    let members = match roster {
+        DescribedRoster::Share(group) => group.members.len(),
+        DescribedRoster::Streams(group, _) => group.members.len(),
+        DescribedRoster::Other => classic.members.len() + consumers.members.len(),
+    };
+    let assigned = assigned(image, classic, consumers);
+    let is_stable =
+        classic.state == GroupState::Stable || consumers.state == ConsumerGroupState::Stable;
+    let assigned_topics =
+        assigned.iter().filter(|_| is_stable).map(|partition| partition.topic.clone()).collect();
+    let mut positions = positions(offsets);
+    add_uncommitted(&mut positions, assigned);
+    Group {
+        id: listed.group.clone(),
+        kind: listed.kind,
+        state: listed.state,
+        members,
+        dropouts: 0,
+        positions,
+        has_all_positions: true,
+        assigned_topics,
+        backlogs: Vec::new(),
     }
 }
 
 /// Adds the start offsets of a share group. It has none in a partition from which no member has
 /// fetched.
-async fn add_starts(coordinators: &Coordinators, group: &mut Group, share: &ShareGroup) {
+async fn with_starts(
+    coordinators: &Coordinators,
+    mut group: Group,
+    share: Box<ShareGroup>,
+) -> Group {
     let image = coordinators.node.image();
     let mut names = Vec::new();
     let mut keys = Vec::new();
@@ -222,11 +214,13 @@ async fn add_starts(coordinators: &Coordinators, group: &mut Group, share: &Shar
         ..Position::new(topic, partition, Offset(state.start))
     }));
     group.positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    group
 }
 
-fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
-    let mut positions = Vec::new();
-    for topic in fetched.topics {
+fn positions(offsets: &[FetchedTopic]) -> Vec<Position> {
+    let mut positions =
+        Vec::with_capacity(offsets.iter().map(|topic| topic.partitions.len()).sum());
+    for topic in offsets {
         let kept = topic.partitions.iter().filter(|kept| kept.offset >= Offset::ZERO);
         positions.extend(kept.map(|kept| Position {
             committed_at: kept.committed.map_or(0, |at| at.get()),
@@ -256,8 +250,11 @@ fn assigned(
     of_classic.filter(exists).chain(of_consumers).collect()
 }
 
-/// Adds the assigned partitions without an offset, and sorts all positions.
+/// Adds the assigned partitions without an offset to sorted positions.
 fn add_uncommitted(positions: &mut Vec<Position>, mut assigned: BTreeSet<TopicPartition>) {
+    if assigned.is_empty() {
+        return;
+    }
     for at in &*positions {
         assigned.remove(&TopicPartition { topic: at.topic.clone(), partition: at.partition });
     }

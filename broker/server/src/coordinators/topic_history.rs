@@ -78,12 +78,10 @@ impl TopicHistory {
 
     /// Like [`Self::update`], without the rates and the estimates that follow from them.
     fn measure(&mut self, positions: &[Position], now: i64) -> Option<Backlog> {
-        let mut known = positions
-            .iter()
-            .map(|position| {
-                Some((position, position.start?, position.lag?, position.unread_range?))
-            })
-            .collect::<Option<Vec<_>>>()?;
+        let mut known = Vec::with_capacity(positions.len());
+        for at in positions {
+            known.push((at, at.start?, at.lag?, at.unread_range.as_ref()?));
+        }
         let uncommitted = known.iter().filter(|(at, ..)| !at.is_committed);
         let first_ends = uncommitted.map(|(at, start, lag, _)| {
             (at.partition, at.first_end.unwrap_or(Offset(start.get() + lag)))

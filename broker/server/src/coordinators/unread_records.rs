@@ -3,7 +3,7 @@
 //! A coordinator knows only the committed offsets, so it asks the leaders of the partitions. Its
 //! own replica would not do: it may have none, or one that is out of sync.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,59 +12,96 @@ use config::TopicConfig;
 use engine::partition::Offsets;
 use futures::future::{join, join_all};
 use protocol::extension::{
-    CommittedOffsets, DescribeUnreadRecords, FirstUnread, PartitionUnreadRecords, UnreadRecords,
+    CommittedOffsets, DescribeUnreadRecords, PartitionUnreadRecords, UnreadRecords,
 };
-use protocol::ids::{NodeId, Offset, PartitionIndex};
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName};
+use storage::log::Unread;
 use tokio::time::timeout;
 
 use super::Coordinators;
-use super::positions::Group;
+use super::positions::{Group, Position};
+use super::retention_estimate::RetentionEstimate;
 use crate::logs::hosted::HostedPartition;
+
+/// The positions of all groups in one partition.
+#[derive(Debug)]
+struct PartitionPositions<'a> {
+    topic: TopicName,
+    partition: PartitionIndex,
+    /// Each with its [next offset](Position::next), by which they are sorted.
+    positions: Vec<(i64, &'a mut Position)>,
+}
 
 /// Sets the lag and the unread records of each position whose leader responds within `wait`.
 pub(super) async fn fill(coordinators: &Arc<Coordinators>, groups: &mut [Group], wait: Duration) {
+    let partitions = by_partition(groups);
     // Reading the unread records may be slow. A request without offsets, on its own connection,
     // gets the lag in records nevertheless.
-    let (all_bounds, unread_records) = join(
-        call_leaders(coordinators, "lag", requests(coordinators, groups, false), wait),
-        call_leaders(coordinators, "backlog", requests(coordinators, groups, true), wait),
+    let (all_bounds, all_unread) = join(
+        call_leaders(coordinators, "lag", requests(coordinators, &partitions, false), wait),
+        call_leaders(coordinators, "backlog", requests(coordinators, &partitions, true), wait),
     )
     .await;
-    for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
-        let key = (position.topic.to_string(), position.partition.get());
-        let bounds = all_bounds.get(&key).map(|it| (Offset(it.start), Offset(it.end)));
-        position.start = bounds.map(|(start, _)| start);
-        position.lag =
-            bounds.map(|bounds| (unread(position.committed, bounds) - position.finished).max(0));
-        position.unread_range = unread_records.get(&key).and_then(|it| {
-            let found =
-                it.unread_records.binary_search_by_key(&position.next().get(), |unread_range| {
-                    unread_range.committed
-                });
-            Some(it.unread_records[found.ok()?])
-        });
+    for PartitionPositions { topic, partition, positions } in partitions {
+        let key = (topic.to_string(), partition.get());
+        let bounds = all_bounds.get(&key).map(|bounds| (Offset(bounds.start), Offset(bounds.end)));
+        let ranges = all_unread.get(&key).into_iter().flat_map(|unread| &unread.unread_records);
+        // The response is sorted like the positions, but lacks the offsets that were unreadable.
+        let mut ranges = ranges.peekable();
+        for (next, position) in positions {
+            while ranges.next_if(|range| range.committed < next).is_some() {}
+            position.unread_range =
+                ranges.peek().filter(|range| range.committed == next).map(|range| **range);
+            position.start = bounds.map(|(start, _)| start);
+            position.lag = bounds
+                .map(|bounds| (unread(position.committed, bounds) - position.finished).max(0));
+        }
     }
+}
+
+fn by_partition(groups: &mut [Group]) -> Vec<PartitionPositions<'_>> {
+    let mut topics =
+        BTreeMap::<TopicName, BTreeMap<PartitionIndex, Vec<(i64, &mut Position)>>>::new();
+    for group in groups {
+        for of_topic in group.positions.chunk_by_mut(|one, other| one.topic == other.topic) {
+            let partitions = topics.entry(of_topic[0].topic.clone()).or_default();
+            for position in of_topic {
+                let next = position.next().get();
+                partitions.entry(position.partition).or_default().push((next, position));
+            }
+        }
+    }
+    let mut all = Vec::new();
+    for (topic, partitions) in topics {
+        for (partition, mut positions) in partitions {
+            positions.sort_unstable_by_key(|(next, _)| *next);
+            all.push(PartitionPositions { topic: topic.clone(), partition, positions });
+        }
+    }
+    all
 }
 
 type Requests = BTreeMap<NodeId, DescribeUnreadRecords>;
 
-fn requests(coordinators: &Coordinators, groups: &[Group], with_offsets: bool) -> Requests {
-    let mut committed = BTreeMap::<_, BTreeSet<i64>>::new();
-    for position in groups.iter().flat_map(|group| &group.positions) {
-        let offsets = committed.entry((&position.topic, position.partition)).or_default();
-        if with_offsets {
-            offsets.insert(position.next().get());
-        }
-    }
+fn requests(
+    coordinators: &Coordinators,
+    partitions: &[PartitionPositions<'_>],
+    with_offsets: bool,
+) -> Requests {
     let image = coordinators.node.image();
     let mut requests = Requests::new();
-    for ((topic, index), offsets) in committed {
-        let Some(leader) = image.partition(topic, index).and_then(|it| it.leader) else { continue };
-        requests.entry(leader).or_default().partitions.push(CommittedOffsets {
-            topic: topic.to_string(),
-            partition: index.get(),
-            offsets: offsets.into_iter().collect(),
-        });
+    for PartitionPositions { topic, partition, positions } in partitions {
+        let Some(leader) = image.partition(topic, *partition).and_then(|known| known.leader) else {
+            continue;
+        };
+        let mut offsets = Vec::new();
+        if with_offsets {
+            offsets.extend(positions.iter().map(|(next, _)| *next));
+            offsets.dedup();
+        }
+        let wanted =
+            CommittedOffsets { topic: topic.to_string(), partition: partition.get(), offsets };
+        requests.entry(leader).or_default().partitions.push(wanted);
     }
     requests
 }
@@ -102,75 +139,64 @@ impl Coordinators {
             let hosted = topic.partition(PartitionIndex(wanted.partition))?;
             let offsets =
                 self.partitions.observe(hosted).filter(|it| it.leader().is_ok())?.offsets();
-            let unread_range =
-                |offset: &i64| self.unread_from(hosted, &topic.config(), Offset(*offset));
+            let committed = Vec::from_iter(wanted.offsets.iter().copied().map(Offset));
+            let unread_records = self.unread_from(hosted, &topic.config(), &committed);
             Some(PartitionUnreadRecords {
                 topic: wanted.topic.clone(),
                 partition: wanted.partition,
                 start: offsets.start.get(),
                 end: offsets.high_watermark.get(),
-                unread_records: wanted.offsets.iter().filter_map(unread_range).collect(),
+                unread_records: unread_records.unwrap_or_default(),
             })
         };
         request.partitions.iter().filter_map(describe).collect()
     }
 
+    /// Describes the records after each of these ascending offsets, except where they cannot be
+    /// read. Returns `None` without offsets, or if this broker does not lead the partition.
     fn unread_from(
         &self,
         hosted: &HostedPartition,
         config: &TopicConfig,
-        from: Offset,
-    ) -> Option<UnreadRecords> {
+        committed: &[Offset],
+    ) -> Option<Vec<UnreadRecords>> {
+        let lowest = *committed.first()?;
+        let policy = self.partitions.policy(&hosted.id.topic, config);
+        let rate = self.partitions.write_rate(hosted) as i64;
+        let is_under_pressure = self.partitions.dirs[hosted.log_dir()].space.is_deleting_early();
         let partition = self.partitions.observe(hosted).filter(|held| held.leader().is_ok())?;
         let Offsets { start, local_start, last_stable, high_watermark, .. } = partition.offsets();
         let log = partition.log();
-        let active_bytes = log.active_bytes() as i64;
-        let free_bytes = i64::from(log.config().segment_bytes) - active_bytes;
-        let roll_time = log.next_roll();
-        let unread = if from.max(start) < local_start {
-            let unread = partition.unread_in_remote_log(from.max(start))?;
-            drop(partition);
-            Some(unread)
-        } else {
-            let search = partition.log().first_unread(from, high_watermark);
-            drop(partition);
-            search.run().ok()?
+        let retention = RetentionEstimate {
+            policy,
+            now: self.node.wall_time().get(),
+            bytes_per_second: rate,
+            active_bytes: log.active_bytes() as i64,
+            segment_bytes: i64::from(log.config().segment_bytes),
+            roll_time: log.next_roll(),
+            is_under_pressure,
         };
-        let now = self.node.wall_time().get();
-        let rate = self.partitions.write_rate(hosted) as i64;
-        let policy = self.partitions.policy(&hosted.id.topic, config);
-        let first = unread.map(|unread| {
-            let later_bytes = unread.later_bytes as i64;
-            let until_older =
-                |ms| unread.max_timestamp.get().saturating_add(ms).saturating_sub(now);
-            let kept = policy.min_ms.map(until_older);
-            let by_time = policy.retention_ms.map(until_older);
-            let until_written = |bytes: i64| bytes.saturating_mul(1000).checked_div(rate);
-            let by_size = policy.retention_bytes.and_then(|limit| {
-                let mut ms = until_written(limit - later_bytes)?;
-                // A segment is deleted once the later ones fill the limit, and those begin only
-                // when it is rolled. A limit of zero needs no later segment.
-                let is_in_active_segment = later_bytes == 0 && active_bytes > 0;
-                if is_in_active_segment && limit > 0 {
-                    let until_full = until_written(free_bytes)?;
-                    let until_old = roll_time.map_or(i64::MAX, |at| at.get().saturating_sub(now));
-                    ms = ms.saturating_add(until_full.min(until_old).max(0));
-                }
-                Some(ms.max(kept.unwrap_or(0)))
-            });
-            let by_pressure =
-                kept.filter(|_| self.partitions.dirs[hosted.log_dir()].space.is_deleting_early());
-            FirstUnread {
-                offset: unread.offset.get(),
-                timestamp: unread.timestamp.get(),
-                expires_ms: [by_time, by_size, by_pressure].into_iter().flatten().min(),
-                retention_ms: policy.retention_ms,
-                budget: policy.budget_bytes,
-                kept_ms: kept.unwrap_or(0),
-                later_bytes,
-                last_stable: last_stable.get(),
+        let range = |from: Offset, unread: Option<Unread>| UnreadRecords {
+            committed: from.get(),
+            first: unread.map(|unread| retention.describe(&unread, last_stable)),
+            bytes_per_second: rate,
+        };
+
+        let mut ranges = Vec::with_capacity(committed.len());
+        let remote_count = committed.partition_point(|from| start.max(*from) < local_start);
+        let (remote, local) = committed.split_at(remote_count);
+        for &from in remote {
+            if let Some(unread) = partition.unread_in_remote_log(from.max(start)) {
+                ranges.push(range(from, Some(unread)));
             }
-        });
-        Some(UnreadRecords { committed: from.get(), first, bytes_per_second: rate })
+        }
+        let search = log.first_unread(lowest, high_watermark);
+        drop(partition);
+        for (&from, found) in local.iter().zip(search.run_from_each(local)) {
+            if let Ok(unread) = found {
+                ranges.push(range(from, unread));
+            }
+        }
+        Some(ranges)
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::ErrorCode;
 
+use super::{DescribedConsumerGroup, FetchedTopic};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::share::ShareGroup;
 use crate::group::state::GroupState;
@@ -97,6 +98,28 @@ pub enum DescribedRoster {
     Streams(Box<StreamsGroup>, StreamsSoftState),
     /// The group does not exist, or has another type.
     Other,
+}
+
+/// Asks one coordinator for some of its groups, to measure their lag. Only the broker sends it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SampleGroups {
+    /// The groups. Those that do not exist are left out of the reply.
+    pub groups: Vec<GroupId>,
+}
+
+/// A group with its members and offsets. Only the description of its own type has members.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SampledGroup {
+    /// Its id, type and state.
+    pub listed: ListedGroup,
+    /// Its description as a classic group.
+    pub classic: DescribedGroup,
+    /// Its description as a group of the consumer protocol.
+    pub consumers: DescribedConsumerGroup,
+    /// Its description as a share group or a streams group.
+    pub roster: DescribedRoster,
+    /// Its committed offsets, sorted by topic and partition.
+    pub offsets: Vec<FetchedTopic>,
 }
 
 /// ListGroups, versions 0 to 5.

@@ -82,6 +82,7 @@ pub(super) fn format_reply(reply: &Reply) -> String {
         Reply::ShareHeartbeat(_)
         | Reply::ShareAdmin(_)
         | Reply::StreamsHeartbeat(_)
+        | Reply::SampleGroups(_)
         | Reply::DescribeRoster(_) => unreachable!("scripts do not send these requests"),
         Reply::Heartbeat(error) => format!("heartbeat {}", error.name()),
         Reply::LeaveGroup(reply) => {
