@@ -150,16 +150,13 @@ impl DiskFile for OsFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         let mut at = at;
         for parts in parts.chunks(PARTS_MAX) {
-            let mut parts: Vec<IoSlice<'_>> = parts.to_vec();
-            let mut rest = parts.as_mut_slice();
-            IoSlice::advance_slices(&mut rest, 0);
-            while !rest.is_empty() {
-                let written = retry_on_intr(|| pwritev(&self.file, rest, at))?;
-                if written == 0 {
-                    return Err(io::ErrorKind::WriteZero.into());
-                }
-                at += written as u64;
-                IoSlice::advance_slices(&mut rest, written);
+            let mut written = retry_on_intr(|| pwritev(&self.file, parts, at))?;
+            // A short write is rare, so its rest is written one part at a time.
+            for part in parts {
+                let done = written.min(part.len());
+                self.file.write_all_at(&part[done..], at + done as u64)?;
+                written -= done;
+                at += part.len() as u64;
             }
         }
         Ok(())

@@ -453,6 +453,9 @@ impl<W: Waiter> Partition<W> {
             leader.acknowledged = leader.acknowledged.max(acknowledged);
         }
 
+        if self.waiters.is_empty() {
+            return Vec::new();
+        }
         let mut released = self.waiters.release(Watch::Visible, offsets.high_watermark);
         released.extend(self.waiters.release(Watch::Acknowledged, acknowledged));
         released.extend(self.waiters.release(Watch::Appended, offsets.end));

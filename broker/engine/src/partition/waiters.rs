@@ -66,6 +66,11 @@ impl<W: Waiter> Waiters<W> {
         id
     }
 
+    /// Returns whether no waiter is parked.
+    pub fn is_empty(&self) -> bool {
+        self.parked.is_empty()
+    }
+
     /// Returns whether the waiter is still parked.
     pub fn has(&self, id: WaiterId) -> bool {
         self.parked.contains_key(&id)

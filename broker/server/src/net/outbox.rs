@@ -90,12 +90,7 @@ impl Outbox {
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<()>> {
         while !self.chunks.is_empty() {
-            let mut slices = [IoSlice::new(&[]); SLICES_PER_WRITE];
-            let count = self.chunks.len().min(SLICES_PER_WRITE);
-            for (slice, chunk) in slices.iter_mut().zip(&self.chunks) {
-                *slice = IoSlice::new(chunk);
-            }
-            let written = ready!(Pin::new(&mut *stream).poll_write_vectored(cx, &slices[..count]))?;
+            let written = ready!(self.poll_write(Pin::new(&mut *stream), cx))?;
             if written == 0 {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
@@ -107,6 +102,24 @@ impl Outbox {
             self.needs_flush = false;
         }
         Poll::Ready(Ok(()))
+    }
+
+    /// Writes the first chunks, and returns the number of bytes that the stream has accepted.
+    fn poll_write<S: AsyncWrite>(
+        &self,
+        stream: Pin<&mut S>,
+        cx: &mut Context<'_>,
+    ) -> Poll<io::Result<usize>> {
+        // This becomes `send`, which unlike `writev` does not pass through the kernel's file layer.
+        if self.chunks.len() == 1 {
+            return stream.poll_write(cx, &self.chunks[0]);
+        }
+        let mut slices = [IoSlice::new(&[]); SLICES_PER_WRITE];
+        for (slice, chunk) in slices.iter_mut().zip(&self.chunks) {
+            *slice = IoSlice::new(chunk);
+        }
+        let count = self.chunks.len().min(SLICES_PER_WRITE);
+        stream.poll_write_vectored(cx, &slices[..count])
     }
 
     fn advance(&mut self, mut written: usize) {
