@@ -38,7 +38,7 @@ section! {
     /// The level of detail of metrics. `DEBUG` and `TRACE` add [the offsets and replicas of each
     /// partition](../operating/monitoring.md#many-partitions-and-groups), which some dashboards for
     /// Kafka use. The default is `DEBUG` if `metrics.listener` replaces the JMX exporter.
-    metrics_recording_level: String = "metrics.recording.level", "INFO", Check::Any, READ_ONLY;
+    metrics_recording_level: String = "metrics.recording.level", "INFO", Check::AnyCase(&["INFO", "DEBUG", "TRACE"]), READ_ONLY;
     /// The maximum number of partitions, and of topics, that have series of their own in this
     /// broker's metrics. Beyond it, unhealthy and busy ones are
     /// [preferred](../operating/monitoring.md#many-partitions-and-groups). Sapwood-specific.
