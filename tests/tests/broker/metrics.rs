@@ -105,6 +105,25 @@ async fn by_default_a_partition_has_its_size_and_lag_and_a_topic_has_no_unused_r
     assert!(!page.contains("sapwood_topic_fetch_conversions_total"), "{page}");
 }
 
+/// Regression: only the log's refusals were counted, but the validation refuses such a batch first.
+#[tokio::test]
+async fn a_batch_that_is_too_large_counts_as_rejected_bytes() {
+    let http = http_address();
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &http.to_string());
+        properties.set("message.max.bytes", "1000");
+    });
+    let broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("logs").partitions(1)).await.expect("a topic");
+    let written = client.write([Record::new(topic, vec![b'x'; 2000])]).await;
+    assert!(written.is_err());
+
+    let samples = Samples::of(http).expect("the page");
+    let rejected = samples.get("sapwood_topic_bytes_rejected_total{topic=\"logs\"}");
+    assert!(rejected.is_some_and(|bytes| (2000.0..2100.0).contains(&bytes)), "{rejected:?}");
+}
+
 /// Compares the lag on the metrics page with that of the command line. Repeats this until they
 /// agree, as retention may still be active.
 fn lag_is_that_of_the_command_line(fixture: &MetricsFixture) {

@@ -15,7 +15,7 @@ use super::admission::Admission;
 use super::pending_acks::PendingAcks;
 use super::records::PartitionError;
 use super::response::error_response;
-use super::{PartitionAppend, ProduceContext, TopicAppend};
+use super::{PartitionAppend, ProduceContext, RequestedPartition, TopicAppend};
 use crate::access::clients::Direction;
 use crate::logs::hosted::{HostedPartition, HostedTopic, Partition};
 
@@ -38,7 +38,9 @@ impl ProduceContext {
     ) -> TopicProduceResponse {
         let TopicAppend { name, id, hosted, partitions } = topic;
         let hosted = hosted.as_deref();
-        let results = partitions.into_iter().enumerate().map(|(position, (index, prepared))| {
+        let mut results = Vec::with_capacity(partitions.len());
+        for (position, requested) in partitions.into_iter().enumerate() {
+            let RequestedPartition { index, size_bytes, prepared } = requested;
             let result = match prepared {
                 Ok(prepared) => {
                     let topic = hosted.expect("only the records of a hosted topic are prepared");
@@ -47,9 +49,8 @@ impl ProduceContext {
                 }
                 Err(error) => Err(error),
             };
-            self.partition_response(name.as_str(), hosted, index, result)
-        });
-        let results = results.collect();
+            results.push(self.partition_response(name.as_str(), hosted, index, size_bytes, result));
+        }
         TopicProduceResponse::default()
             .with_name(name)
             .with_topic_id(id)
@@ -71,6 +72,7 @@ impl ProduceContext {
         requested_name: &str,
         topic: Option<&HostedTopic>,
         index: i32,
+        size_bytes: usize,
         result: Result<Appended, PartitionError>,
     ) -> PartitionProduceResponse {
         match result {
@@ -82,6 +84,9 @@ impl ProduceContext {
             Err(error) => {
                 if let Some(topic) = topic {
                     topic.metrics.failed_produce_requests.increment();
+                    if error.code == ErrorCode::MessageTooLarge {
+                        topic.metrics.bytes_rejected.add(size_bytes as u64);
+                    }
                 }
                 self.record_refusal(&error, requested_name, topic.map(|topic| &topic.name));
                 error_response(self.version, index, error.explain_link(&self.broker, topic))
@@ -127,7 +132,11 @@ impl ProduceContext {
 
         let Produced { appended, awaited, wants_sync } = match produced {
             Ok(produced) => produced,
-            Err(error) => return Err(self.record_failure(&hosted, error, bytes).into()),
+            Err(ProduceError::NotEnoughReplicas) => return Err(ErrorCode::NotEnoughReplicas.into()),
+            // A disk that fails takes all partitions of its log dir offline, including this one.
+            Err(ProduceError::Append(error)) => {
+                return Err(broker.partitions.append_failed(&hosted, &error).into());
+            }
         };
         self.record_append(&hosted, bytes, record_count);
         self.record_write(&hosted, bytes as usize, durability.acks);
@@ -176,27 +185,6 @@ impl ProduceContext {
     fn is_unreachable(&self) -> bool {
         let image = self.broker.node.controller.peek_image();
         image.brokers().get(self.broker.node.id).is_some_and(|broker| broker.read_only)
-    }
-
-    /// Records a failed append, and returns its error code.
-    fn record_failure(
-        &self,
-        hosted: &HostedPartition,
-        error: ProduceError,
-        bytes: u64,
-    ) -> ErrorCode {
-        match error {
-            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
-            ProduceError::Append(error) => {
-                // A disk that fails takes all partitions of its log dir offline, including this
-                // one.
-                let code = self.broker.partitions.append_failed(hosted, &error);
-                if code == ErrorCode::MessageTooLarge {
-                    hosted.metrics.bytes_rejected.add(bytes);
-                }
-                code
-            }
-        }
     }
 
     fn record_append(&self, hosted: &HostedPartition, bytes: u64, records: u64) {

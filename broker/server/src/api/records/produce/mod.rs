@@ -190,8 +190,16 @@ struct TopicAppend {
     name: WireTopicName,
     id: Uuid,
     hosted: Option<Arc<HostedTopic>>,
-    /// By partition index, in the order of the request.
-    partitions: Vec<(i32, Result<PartitionAppend, PartitionError>)>,
+    /// In the order of the request.
+    partitions: Vec<RequestedPartition>,
+}
+
+/// One partition of a request, which may already have been refused.
+struct RequestedPartition {
+    index: i32,
+    /// The size of its records in the request.
+    size_bytes: usize,
+    prepared: Result<PartitionAppend, PartitionError>,
 }
 
 /// The records for an existing partition. Their validation may still be deferred.
@@ -206,8 +214,8 @@ struct PartitionAppend {
 
 impl TopicAppend {
     fn is_validated(&self) -> bool {
-        for (_, prepared) in &self.partitions {
-            if let Ok(prepared) = prepared
+        for partition in &self.partitions {
+            if let Ok(prepared) = &partition.prepared
                 && !prepared.records.is_validated()
             {
                 return false;
@@ -230,16 +238,17 @@ impl ProduceContext {
             TopicRef::Name(name.as_str())
         };
         let hosted = self.broker.partitions.registry.topics().topic(reference).cloned();
-        let partitions = partition_data.into_iter().map(|data| {
+        let mut partitions = Vec::with_capacity(partition_data.len());
+        for data in partition_data {
             if let Some(topic) = &hosted {
                 topic.metrics.produce_requests.increment();
             }
-            (
-                data.index,
-                self.prepare_partition(reference, hosted.as_deref(), data, decompression_budget),
-            )
-        });
-        let partitions = partitions.collect();
+            let index = data.index;
+            let size_bytes = data.records.as_ref().map_or(0, Bytes::len);
+            let prepared =
+                self.prepare_partition(reference, hosted.as_deref(), data, decompression_budget);
+            partitions.push(RequestedPartition { index, size_bytes, prepared });
+        }
         // Copy the name: the response may wait, and the original would keep the whole request in
         // memory.
         let name = WireTopicName(wire(&name));

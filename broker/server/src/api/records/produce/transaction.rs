@@ -26,8 +26,8 @@ impl ProduceContext {
         let id = self.transaction.clone()?;
         let mut partitions = BTreeSet::new();
         let mut producer = None;
-        for (_, prepared) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            let Ok(prepared) = prepared else { continue };
+        for requested in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            let Ok(prepared) = &mut requested.prepared else { continue };
             let Some(writer) = prepared.records.transaction() else { continue };
             let Ok(partition) = prepared.hosted.lock() else { continue };
             if partition.has_open(writer) {
@@ -88,8 +88,8 @@ impl ProduceContext {
 impl TopicAppend {
     /// Refuses the partitions that the transaction has not written to yet.
     fn refuse_unverified(&mut self, code: ErrorCode) {
-        for (_, prepared) in &mut self.partitions {
-            let Ok(prepared) = prepared else { continue };
+        for requested in &mut self.partitions {
+            let Ok(prepared) = &mut requested.prepared else { continue };
             // An earlier error stays: the coordinator was not asked about that partition.
             if let Some(Ok(_)) = prepared.verified_at {
                 prepared.verified_at = Some(Err(code));
