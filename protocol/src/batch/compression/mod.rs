@@ -16,6 +16,7 @@
 
 mod contexts;
 mod encoders;
+mod lz4;
 pub(super) mod one_shot;
 mod snappy;
 
@@ -27,6 +28,7 @@ use zstd::zstd_safe::CCtx;
 
 use self::contexts::Contexts;
 use self::encoders::{compress_gzip, compress_zstd, configure_zstd, gzip_level};
+use self::lz4::Lz4Reader;
 use self::snappy::{SnappyReader, compress_snappy};
 
 /// The compression of a batch's records.
@@ -204,7 +206,6 @@ pub fn decompress(
     let mut out = Vec::with_capacity(data.len().saturating_mul(3).min(limit).min(1 << 20));
     input.by_ref().take(GROWN_LEN_MAX).read_to_end(&mut out).map_err(failed)?;
     let mut len = out.len() as u64;
-    // A read after the end would begin another frame of lz4, which Java and the validation ignore.
     if len == GROWN_LEN_MAX {
         len += io::copy(&mut input, &mut io::sink()).map_err(failed)?;
     }
@@ -252,10 +253,7 @@ pub fn reader<'a>(codec: Compression, data: &'a [u8]) -> io::Result<Box<dyn Read
         Compression::None => Box::new(data),
         Compression::Gzip => Box::new(flate2::bufread::MultiGzDecoder::new(data)),
         Compression::Snappy => Box::new(SnappyReader::new(data)),
-        Compression::Lz4 if !ends_with_end_mark(data) => {
-            return Err(io::Error::other("the frame has no end mark"));
-        }
-        Compression::Lz4 => Box::new(lz4_flex::frame::FrameDecoder::new(data)),
+        Compression::Lz4 => Box::new(Lz4Reader::new(data)?),
         Compression::Zstd => Box::new(zstd::stream::read::Decoder::with_buffer(data)?),
     })
 }
@@ -294,15 +292,6 @@ fn compress_stream<W: Write>(
             encoder.finish()
         }
     }
-}
-
-/// Returns whether lz4 data ends with an end mark: an empty block, followed by a checksum if the
-/// flags say so. The library accepts frames without an end mark, but Java's reader does not.
-fn ends_with_end_mark(data: &[u8]) -> bool {
-    const END_MARK: [u8; 4] = [0; 4];
-    let has_checksum = data.get(4).is_some_and(|flags| flags & 0b100 != 0);
-    let frame = if has_checksum { data.get(..data.len() - 4) } else { Some(data) };
-    frame.is_some_and(|frame| frame.ends_with(&END_MARK))
 }
 
 #[cfg(test)]
@@ -357,17 +346,6 @@ mod tests {
         let decompressed = Vec::from(decompressed);
         assert_eq!(decompressed.capacity(), data.len());
         assert!(decompressed.eq(&data));
-    }
-
-    /// Regression: the broker accepted such a batch, and its cleaner then took it for damage.
-    #[test]
-    fn data_after_the_first_lz4_frame_is_ignored() {
-        let frame = compress(Compression::Lz4, None, b"records").expect("it compresses");
-        for rest in [frame.as_slice(), [0; 8].as_slice()] {
-            let compressed = Bytes::from([frame.as_slice(), rest].concat());
-            let decompressed = decompress(Compression::Lz4, &compressed, 1000);
-            assert_eq!(decompressed, Ok(Bytes::from_static(b"records")));
-        }
     }
 
     #[test]

@@ -13,6 +13,7 @@ use zstd::zstd_safe::{self, DCtx, InBuffer, OutBuffer, ResetDirective};
 
 use super::Compression;
 use super::contexts::Contexts;
+use super::lz4::{self, HAS_CONTENT_CHECKSUM, HAS_CONTENT_SIZE, UNCOMPRESSED};
 use super::snappy::SnappyReader;
 
 /// The maximum size of the output.
@@ -99,12 +100,8 @@ fn snappy_blocks(data: &[u8], out: &mut [u8]) -> Option<usize> {
 fn lz4_frame(data: &[u8], out: &mut [u8]) -> Option<usize> {
     /// The flags for version 1 with independent blocks.
     const REQUIRED_FLAGS: u8 = 0b0110_0000;
-    const HAS_CONTENT_SIZE: u8 = 0b1000;
-    const HAS_CONTENT_CHECKSUM: u8 = 0b100;
-    /// The bit of a block's size that marks it as uncompressed.
-    const UNCOMPRESSED: u32 = 1 << 31;
 
-    let frame = data.strip_prefix(&0x184d_2204_u32.to_le_bytes())?;
+    let frame = data.strip_prefix(&lz4::MAGIC)?;
     let [flags, block_descriptor] = *frame.first_chunk::<2>()?;
     if flags & !(HAS_CONTENT_SIZE | HAS_CONTENT_CHECKSUM) != REQUIRED_FLAGS {
         return None;
@@ -127,6 +124,9 @@ fn lz4_frame(data: &[u8], out: &mut [u8]) -> Option<usize> {
             break;
         }
         let block = rest.split_off(..(size & !UNCOMPRESSED) as usize)?;
+        if block.len() > block_len_max {
+            return None;
+        }
         let space = front(out.get_mut(len..)?, block_len_max);
         let written = if size & UNCOMPRESSED == 0 {
             lz4_flex::block::decompress_into(block, space).ok()?
@@ -134,10 +134,6 @@ fn lz4_frame(data: &[u8], out: &mut [u8]) -> Option<usize> {
             space.get_mut(..block.len())?.copy_from_slice(block);
             block.len()
         };
-        // The streaming decoder takes an empty block for the end of the data.
-        if written == 0 || block.len() > block_len_max {
-            return None;
-        }
         len += written;
     }
 
