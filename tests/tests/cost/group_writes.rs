@@ -7,7 +7,7 @@ use engine::group::consumer::ConsumerGroupState;
 use engine::group::{MemberId, Reply, Request};
 
 use super::PROCESS;
-use super::footprints::{Join, classic, consumer};
+use super::footprints::{Join, classic, consumer, streams};
 use super::group_growth::{GROUP, Host, TOPIC, TYPES};
 
 /// The number of partitions up to which each member of a share group gets all of them.
@@ -115,6 +115,31 @@ fn a_member_without_partitions_gets_an_epoch_whenever_it_joins() {
         let reply = host.call(consumer(host.caller(40), &[TOPIC.into()]));
         let Some(Reply::ConsumerHeartbeat(Ok(reply))) = reply else { panic!("{reply:?}") };
         assert!(reply.epoch > 0);
+    }
+}
+
+/// Regression: a member that had left and rejoined within one assignment interval kept the epoch of
+/// its earlier membership, whose late commits then overwrote those of the partition's new owner.
+#[test]
+fn a_member_does_not_keep_the_epoch_at_which_it_has_joined() {
+    let _shared = PROCESS.read();
+    let types: [(&str, Join); 2] = [("consumer", consumer), ("streams", streams)];
+    for (kind, join) in types {
+        let mut host = form(join, 40, 1);
+        host.join(join, 40);
+        let joined_at = member_epoch(&host, 40);
+        host.join(join, 41);
+        settle(&mut host, join, 42);
+        assert!(member_epoch(&host, 40) > joined_at, "{kind}");
+    }
+}
+
+fn member_epoch(host: &Host, number: u64) -> i32 {
+    let id = host.caller(number).member;
+    let group = host.coordinator.stored().group(&GROUP.into()).expect("the group exists");
+    match &group.consumer {
+        Some(group) => group.current[&id].epoch,
+        None => group.streams().expect("a streams group").current[&id].member_epoch,
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) fn keeps_epoch(
 ) -> bool {
     // A classic member is told to rejoin until it has the group epoch.
     member.classic.is_none()
-        && member_epoch::may_keep(current.epoch, members)
+        && member_epoch::may_keep(current.epoch, current.previous, members)
         && current.state == MemberState::Stable
         && current.assigned.keys().eq(target.into_iter().flatten())
 }

@@ -116,7 +116,7 @@ impl Coordinator {
         };
         let assigned = draft.targets.get(member).cloned().unwrap_or_default().topic_partitions;
         let keeps_epoch = (epoch, &assigned) == (before.member_epoch, &before.assigned_partitions)
-            && member_epoch::may_keep(epoch, draft.members.len());
+            && member_epoch::may_keep_share_epoch(epoch, draft.members.len());
         let member_epoch = if keeps_epoch { epoch } else { draft.assignment_epoch() };
         if (member_epoch, &assigned) != (before.member_epoch, &before.assigned_partitions) {
             // The member knows the epoch that it has sent, even if it has missed the last one.

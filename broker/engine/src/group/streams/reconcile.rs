@@ -49,7 +49,7 @@ pub(super) fn keeps_epoch(
     target: Option<&Assignment>,
     members: usize,
 ) -> bool {
-    member_epoch::may_keep(current.member_epoch, members)
+    member_epoch::may_keep(current.member_epoch, current.previous_member_epoch, members)
         && current.state == STABLE
         && owned(current)[0] == target.map(roles).unwrap_or_default()
 }
