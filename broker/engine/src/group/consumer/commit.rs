@@ -33,7 +33,7 @@ impl ConsumerGroup {
             topic.partitions.iter().map(|partition| (topic.id, partition.partition))
         });
         let is_owned =
-            |partition| current.assigned.get(&partition).is_some_and(|since| *since <= epoch);
+            |partition| current.held_since(partition).is_some_and(|since| since <= epoch);
         if epoch == current.epoch || (epoch < current.epoch && partitions.all(is_owned)) {
             return Ok(());
         }

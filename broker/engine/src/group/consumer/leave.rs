@@ -3,9 +3,9 @@
 use protocol::ErrorCode;
 use protocol::extension::DepartureCause;
 
+use super::STATIC_LEAVE_EPOCH;
 use super::draft::Draft;
 use super::heartbeat::no_such_group;
-use super::{PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::departures::Departure;
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
@@ -59,7 +59,7 @@ impl Coordinator {
             let mut departed = draft.current(member);
             departed.epoch = STATIC_LEAVE_EPOCH;
             departed.state = MemberState::Stable;
-            departed.revoking = PartitionSet::new();
+            departed.revoking.clear();
             draft.add(ConsumerEntry::Current(member.clone(), Some(departed)));
             for record in draft.into_records(id) {
                 out.record(record);

@@ -1,5 +1,7 @@
 //! Reconciliation (KIP-848): the next step from a member's current assignment to its target.
 
+use std::collections::BTreeMap;
+
 use super::{PartitionSet, TopicIdPartition};
 use crate::group::member_epoch;
 use crate::group::records::{Current, MemberState, Subscription};
@@ -36,8 +38,9 @@ pub(super) fn next(
     owned: Option<&PartitionSet>,
     is_taken: impl Fn(&TopicIdPartition) -> bool,
 ) -> Option<Current> {
-    let has_revoked =
-        |partitions: &PartitionSet| owned.is_some_and(|owned| owned.is_disjoint(partitions));
+    let has_revoked = |partitions: &BTreeMap<TopicIdPartition, i32>| {
+        owned.is_some_and(|owned| !partitions.keys().any(|partition| owned.contains(partition)))
+    };
     let epoch = match current.state {
         MemberState::Stable if current.epoch == goal.epoch => return None,
         MemberState::Revoking if !has_revoked(&current.revoking) => return None,
@@ -50,10 +53,7 @@ pub(super) fn next(
     // First, the member revokes the partitions outside its target.
     let mut assigned = current.assigned.clone();
     let revoked = |partition: &TopicIdPartition| !goal.target.contains(partition);
-    let revoking: PartitionSet = assigned
-        .extract_if(.., |partition, _| revoked(partition))
-        .map(|(partition, _)| partition)
-        .collect();
+    let revoking = BTreeMap::from_iter(assigned.extract_if(.., |partition, _| revoked(partition)));
     if !revoking.is_empty() && !has_revoked(&revoking) {
         let previous = previous_epoch(epoch);
         return Some(Current { epoch, previous, state: MemberState::Revoking, assigned, revoking });
@@ -65,8 +65,7 @@ pub(super) fn next(
     assigned.extend(free.into_iter().map(|partition| (*partition, goal.epoch)));
     let state = if taken.is_empty() { MemberState::Stable } else { MemberState::Waiting };
     let previous = previous_epoch(goal.epoch);
-    let next =
-        Current { epoch: goal.epoch, previous, state, assigned, revoking: PartitionSet::new() };
+    let next = Current { epoch: goal.epoch, previous, state, assigned, revoking: BTreeMap::new() };
     (next != *current).then_some(next)
 }
 
@@ -92,7 +91,7 @@ mod tests {
         let goal = Goal { epoch: 5, target: &target };
         let revoking = next(&at(3, &[0, 1]), goal, Some(&set(&[0, 1])), free).expect("a step");
         assert_eq!((revoking.state, revoking.epoch), (MemberState::Revoking, 3));
-        assert_eq!((revoking.assigned.len(), &revoking.revoking), (1, &set(&[0])));
+        assert_eq!((revoking.assigned.len(), &revoking.revoking), (1, &at(3, &[0]).assigned));
         assert_eq!(next(&revoking, goal, None, free), None, "it has not confirmed the revocation");
         assert_eq!(next(&revoking, goal, Some(&set(&[0, 1])), free), None);
         let done = next(&revoking, goal, Some(&set(&[1])), free).expect("a step");

@@ -103,14 +103,19 @@ pub struct Current {
     /// The partitions that it owns, each with the epoch in which it was assigned. Commits from that
     /// epoch on are accepted (KIP-1251).
     pub assigned: BTreeMap<TopicIdPartition, i32>,
-    /// The partitions that it has to revoke.
-    pub revoking: PartitionSet,
+    /// The partitions that it has to revoke, each with the epoch in which it was assigned.
+    pub revoking: BTreeMap<TopicIdPartition, i32>,
 }
 
 impl Current {
     /// Returns the partitions that the member owns, or has not revoked yet.
     pub(in crate::group) fn held(&self) -> impl Iterator<Item = TopicIdPartition> {
-        self.assigned.keys().chain(&self.revoking).copied()
+        self.assigned.keys().chain(self.revoking.keys()).copied()
+    }
+
+    /// Returns the epoch since which the member has held a partition, or `None` if it does not.
+    pub(in crate::group) fn held_since(&self, partition: TopicIdPartition) -> Option<i32> {
+        self.assigned.get(&partition).or_else(|| self.revoking.get(&partition)).copied()
     }
 }
 
@@ -143,7 +148,7 @@ impl ConsumerEntry {
             Self::Current(id, value) => {
                 let partitions = value.as_ref();
                 let partitions = partitions
-                    .map(|one| size_of(one.assigned.keys()) + size_of(one.revoking.iter()));
+                    .map(|one| size_of(one.assigned.keys()) + size_of(one.revoking.keys()));
                 32 + id.len() + partitions.unwrap_or(0)
             }
             Self::Pattern(pattern, value) => {
@@ -293,6 +298,10 @@ impl Subscription {
 impl Current {
     fn to_value(&self) -> CurrentValue {
         let assigned = self.assigned.iter().map(|(partition, since)| (partition, Some(*since)));
+        // Without these epochs, a reader assumes the member epoch.
+        let has_older = self.revoking.values().any(|since| *since < self.epoch);
+        let revoking =
+            self.revoking.iter().map(|(partition, since)| (partition, has_older.then_some(*since)));
         CurrentValue {
             member_epoch: self.epoch,
             previous_member_epoch: self.previous,
@@ -302,9 +311,7 @@ impl Current {
                 MemberState::Waiting => 2,
             },
             assigned_partitions: by_topic(assigned),
-            partitions_pending_revocation: by_topic(
-                self.revoking.iter().map(|partition| (partition, None)),
-            ),
+            partitions_pending_revocation: by_topic(revoking),
         }
     }
 
@@ -318,8 +325,7 @@ impl Current {
             other => return Err(FieldError::State(other)),
         };
         let assigned = from_topics(value.assigned_partitions, epoch);
-        let revoking =
-            from_topics(value.partitions_pending_revocation, epoch).into_keys().collect();
+        let revoking = from_topics(value.partitions_pending_revocation, epoch);
         Ok(Self { epoch, previous, state, assigned, revoking })
     }
 }

@@ -170,7 +170,9 @@ fn format_member(member: &Subscription) -> String {
 fn format_current(current: &Current) -> String {
     let revocation = match current.state {
         MemberState::Stable => String::new(),
-        MemberState::Revoking => format!(", revokes {}", format_partitions(&current.revoking)),
+        MemberState::Revoking => {
+            format!(", revokes {}", format_partitions(current.revoking.keys()))
+        }
         MemberState::Waiting => ", waits".into(),
     };
     format!(
