@@ -38,8 +38,8 @@ impl ProduceContext {
     ) -> TopicProduceResponse {
         let TopicAppend { name, id, hosted, partitions } = topic;
         let hosted = hosted.as_deref();
-        let mut results = Vec::with_capacity(partitions.len());
-        for (position, requested) in partitions.into_iter().enumerate() {
+        // Unlike a loop, `collect` reuses the allocation of `partitions`.
+        let results = partitions.into_iter().enumerate().map(|(position, requested)| {
             let RequestedPartition { index, size_bytes, prepared } = requested;
             let result = match prepared {
                 Ok(prepared) => {
@@ -49,8 +49,9 @@ impl ProduceContext {
                 }
                 Err(error) => Err(error),
             };
-            results.push(self.partition_response(name.as_str(), hosted, index, size_bytes, result));
-        }
+            self.partition_response(name.as_str(), hosted, index, size_bytes, result)
+        });
+        let results = results.collect();
         TopicProduceResponse::default()
             .with_name(name)
             .with_topic_id(id)
