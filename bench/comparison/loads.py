@@ -56,26 +56,28 @@ def bench(broker, *words, connection=None):
         return json.loads(pathlib.Path(result.name).read_text())
 
 
-def perform(broker, topic, *words):
-    """Runs rdkafka_performance on partition 0. Returns the broker's CPU time, the duration in seconds, and the output."""
+def perform(broker, topic, count, *words):
+    """Runs rdkafka_performance for `count` records of partition 0. Returns the broker's CPU time, the seconds, and the output."""
     program = rdkafka_performance()
     before = broker.cpu()
     started = time.monotonic()
-    said = run(program, "-b", broker.address, "-q", "-t", topic, "-p", 0, *words)
+    # The tool also exits with 1 if an event, such as its statistics, is in its queue at the end. It takes that for a record.
+    delivered = f", {count} delivered ("
+    said = run(program, "-b", broker.address, "-q", "-t", topic, "-p", 0, "-c", count, *words, success_text=delivered)
     return broker.cpu() - before, time.monotonic() - started, said
 
 
 def produce(broker, topic, size, count, acks, settings):
     """Produces with rdkafka_performance. Returns the broker's CPU time and the duration, in seconds."""
     extra = [word for setting in settings for word in ("-X", setting)]
-    cpu, _, said = perform(broker, topic, "-P", "-s", size, "-c", count, "-a", acks, *extra)
+    cpu, _, said = perform(broker, topic, count, "-P", "-s", size, "-a", acks, *extra)
     # The tool's own time starts with the first record. Ours includes the start of the process.
     return cpu, max(int(re.findall(r"in (\d+)ms", said)[-1]), 1) / 1000
 
 
 def consume(broker, topic, count):
     """Consumes with rdkafka_performance. Returns the broker's CPU time and the duration, in seconds."""
-    return perform(broker, topic, "-C", "-o", "beginning", "-c", count)[:2]
+    return perform(broker, topic, count, "-C", "-o", "beginning")[:2]
 
 
 def warm_up_records(broker):

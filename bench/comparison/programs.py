@@ -21,10 +21,14 @@ SPRING = "4.2.0"
 PYTHON = TARGET / "bench" / "python"
 
 
-def run(*command, **options):
-    """Runs a command that must succeed, and returns its output. Prints the output only if the command fails."""
+def run(*command, success_text=None, **options):
+    """Runs a command that must succeed, and returns its output. Prints the output only if the command fails.
+
+    If the output contains `success_text`, the command has succeeded whatever its exit code.
+    """
     done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
-    if done.returncode != 0:
+    reports_success = success_text is not None and success_text in done.stdout
+    if done.returncode != 0 and not reports_success:
         sys.exit(f"{' '.join(map(str, command))} ended with {done.returncode}\n{done.stdout}")
     return done.stdout
 

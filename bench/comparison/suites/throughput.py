@@ -67,8 +67,8 @@ def w5(broker):
             continue
         topic = new_topic(broker, config, os.sync if figures else await_idle_disk)
         with tempfile.NamedTemporaryFile("r", suffix=".latencies") as file:
-            load = ["-P", "-s", 1000, "-c", count, "-a", -1, "-r", rate, "-l", "-A", file.name, "-X", "linger.ms=0"]
-            cpu, _, _ = perform(broker, topic, *load)
+            load = ["-P", "-s", 1000, "-a", -1, "-r", rate, "-l", "-A", file.name, "-X", "linger.ms=0"]
+            cpu, _, _ = perform(broker, topic, count, *load)
             took = sorted(float(row) for row in re.findall(r"^([\d.]+)", file.read(), re.M))
         figures[f"W5 {label} p50 us"] = took[len(took) // 2]
         figures[f"W5 {label} p99 us"] = took[len(took) * 99 // 100]
