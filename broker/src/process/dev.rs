@@ -8,9 +8,13 @@ use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
-use cli::terminal::print_note;
+use cli::terminal::{print_error, print_note};
+use rustix::process::{Pid, getppid};
 
 use super::logging::LogFormat;
+
+/// The prefix of the setting for the console's port.
+pub(super) const HTTP_LISTENER: &str = "http.listener=";
 
 /// The prefix of the setting for the schema registry's port.
 pub(super) const REGISTRY_LISTENER: &str = "schema.registry.listener=";
@@ -18,10 +22,14 @@ pub(super) const REGISTRY_LISTENER: &str = "schema.registry.listener=";
 /// The address at which clients expect a schema registry.
 pub(super) const REGISTRY_ADDRESS: &str = "127.0.0.1:8081";
 
+/// The address for which the system picks a free port.
+const FREE_ADDRESS: &str = "127.0.0.1:0";
+
 /// The arguments of `sapwood dev`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DevOptions {
-    /// The port to listen on, at 127.0.0.1; 0 picks a free one
+    /// The port to listen on, at 127.0.0.1; 0 picks free ones, also for the console and the schema
+    /// registry
     #[arg(long, default_value_t = 9092)]
     pub port: u16,
     /// The number of brokers; several form a cluster, each in its own process, on this port and the
@@ -49,9 +57,31 @@ pub struct DevOptions {
     /// The format of the log
     #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
     pub log_format: LogFormat,
+    /// The format in which the addresses are printed once clients are served
+    #[arg(short = 'o', long, value_enum, default_value_t, value_name = "FORMAT")]
+    pub output: BannerFormat,
+    /// Stop when the process that has started this one is gone, such as a killed test runner
+    #[arg(long)]
+    pub exit_with_parent: bool,
+}
+
+/// The format of the banner.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum BannerFormat {
+    /// Text with commands to try, for people
+    #[default]
+    Text,
+    /// One line of JSON with stable field names, for programs
+    Json,
 }
 
 impl DevOptions {
+    /// Returns the process that this one must not outlive, if there is one. Call it early: a parent
+    /// that has already ended has been replaced with init.
+    pub(super) fn watched_parent(&self) -> Option<Pid> {
+        if self.exit_with_parent { getppid() } else { None }
+    }
+
     /// Returns the settings for a laptop, followed by those of `--override`.
     pub(crate) fn settings(&self, dir: &Path) -> Vec<String> {
         let listener = format!("PLAINTEXT://127.0.0.1:{}", self.port);
@@ -65,6 +95,11 @@ impl DevOptions {
             "schema.registry.enable=true".to_owned(),
             format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}"),
         ];
+        // Whoever asks for a free port runs several brokers, whose other ports would collide too.
+        if self.port == 0 {
+            settings.push(format!("{HTTP_LISTENER}{FREE_ADDRESS}"));
+            settings.push(format!("{REGISTRY_LISTENER}{FREE_ADDRESS}"));
+        }
         settings.extend(self.overrides.iter().cloned());
         settings
     }
@@ -73,7 +108,10 @@ impl DevOptions {
     /// without it.
     pub(super) fn avoiding_busy_registry_port(mut self) -> Self {
         let is_chosen = self.overrides.iter().any(|setting| setting.starts_with(REGISTRY_LISTENER));
-        if !is_chosen && let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {
+        if is_chosen || self.port == 0 {
+            return self;
+        }
+        if let Err(error) = TcpListener::bind(REGISTRY_ADDRESS) {
             print_note(format!(
                 "warning: cannot serve the schema registry on {REGISTRY_ADDRESS}: {error}. \
                  Choose another address with --override {REGISTRY_LISTENER}HOST:PORT"
@@ -103,7 +141,7 @@ impl EphemeralDir {
 impl Drop for EphemeralDir {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_dir_all(&self.0) {
-            eprintln!("cannot remove {}: {error}", self.0.display());
+            print_error(format!("cannot remove {}: {error}", self.0.display()));
         }
     }
 }

@@ -4,13 +4,15 @@
 //! broker.
 
 use std::fmt::{self, Display};
+use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use cli::BrokerArgs;
+use serde_json::{Value, json};
 
 use super::demo::LOGS;
-use super::dev::DevOptions;
+use super::dev::{BannerFormat, DevOptions};
 
 /// The content of the banner.
 pub(super) struct Banner<'a> {
@@ -39,6 +41,34 @@ impl Display for Banner<'_> {
 }
 
 impl Banner<'_> {
+    /// Writes the banner to standard output. Fails if its reader has gone.
+    pub(super) fn print(&self) -> io::Result<()> {
+        let written = match self.options.output {
+            BannerFormat::Text => write!(io::stdout(), "{self}"),
+            BannerFormat::Json => writeln!(io::stdout(), "{}", self.to_json()),
+        };
+        written.map_err(|error| io::Error::other(format!("cannot print the addresses: {error}")))
+    }
+
+    /// Returns the fields that docs/guides/test-suites.md describes.
+    fn to_json(&self) -> Value {
+        let single = [(self.address.clone(), std::process::id())];
+        let members = if self.members.is_empty() { single.as_slice() } else { &self.members };
+        let mut addresses = Vec::new();
+        let mut brokers = Vec::new();
+        for (address, pid) in members {
+            addresses.push(address.as_str());
+            brokers.push(json!({"address": address, "pid": pid}));
+        }
+        json!({
+            "bootstrap_servers": addresses.join(","),
+            "schema_registry_url": self.registry.map(|address| format!("http://{address}")),
+            "console_url": self.console.map(|address| format!("http://{address}")),
+            "data_dir": self.dir.display().to_string(),
+            "brokers": brokers,
+        })
+    }
+
     fn write_facts(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let version = env!("CARGO_PKG_VERSION");
         writeln!(f, "sapwood {version} serves Kafka clients on {}", self.address)?;

@@ -13,6 +13,7 @@ use cli::terminal::print_note;
 use client::address::Address;
 use client::cluster::{Cluster, ClusterOptions, TopicSelection};
 use client::error::Error;
+use rustix::process::Pid;
 use storage::dir::DEV_CLUSTERS_DIR;
 use tokio::time::{Instant, sleep};
 
@@ -31,9 +32,9 @@ const STOP_MAX: Duration = Duration::from_secs(30);
 /// The maximum time by which the history of the demo may delay the start.
 const HISTORY_MAX: Duration = Duration::from_secs(30);
 
-/// Runs the cluster until it is told to stop.
-pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
-    let mut stop = StopSignals::listen()?;
+/// Runs the cluster until it is told to stop, or until `parent` has ended.
+pub(super) async fn run(options: &DevOptions, dir: PathBuf, parent: Option<Pid>) -> io::Result<()> {
+    let mut stop = StopSignals::listen(parent)?;
     let dir = cluster_dir(&dir, options.nodes);
     tokio::select! {
         prepared = prepare_demo(options, &dir) => prepared?,
@@ -76,7 +77,7 @@ async fn serve(
     if let Some(text) = cli::unoptimized_note() {
         print_note(text);
     }
-    print!("{banner}");
+    banner.print()?;
     let demo = options.demo.then(|| Demo::begin(members.iter().map(Member::address).collect()));
     let outcome = tokio::select! {
         _ = stop.recv() => Ok(()),

@@ -7,15 +7,13 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use cli::terminal::print_note;
 use client::address::Address;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::Instant;
 
-use super::dev::{DevOptions, REGISTRY_ADDRESS, REGISTRY_LISTENER};
+use super::dev::{DevOptions, HTTP_LISTENER, REGISTRY_ADDRESS, REGISTRY_LISTENER};
 use super::logging::{VARIABLE, usual_levels};
-
-/// The prefix of the setting for the console's port.
-const HTTP_LISTENER: &str = "http.listener=";
 
 /// The offset from a broker's usual client port to its controller port.
 const TO_CONTROLLER_PORT: u16 = 1_000;
@@ -116,11 +114,14 @@ impl Member {
         if let Some(status) = ended {
             self.process = None;
             self.restart_at = Some(Instant::now() + RESTART_DELAY);
-            println!("broker {} has exited ({status}); it restarts in {RESTART_DELAY:?}", self.id);
+            print_note(format!(
+                "broker {} has exited ({status}); it restarts in {RESTART_DELAY:?}",
+                self.id
+            ));
         }
         if self.restart_at.is_some_and(|until| until <= Instant::now()) {
             self.start()?;
-            println!("broker {} has restarted (process {})", self.id, self.pid());
+            print_note(format!("broker {} has restarted (process {})", self.id, self.pid()));
         }
         Ok(())
     }

@@ -43,7 +43,7 @@ impl From<Error> for NotReady {
 
 /// Serves until the process is told to stop.
 pub(super) async fn run(container: RegistryContainer) -> Result<(), String> {
-    let mut stop = StopSignals::listen().map_err(|error| error.to_string())?;
+    let mut stop = StopSignals::listen(None).map_err(|error| error.to_string())?;
     // A health check may only connect, or ignore the status. So the ports stay closed until the
     // registry is ready, as Confluent's do.
     tokio::select! {

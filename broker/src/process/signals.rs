@@ -2,10 +2,11 @@
 //! the process without a log message.
 
 use std::task::Poll;
+use std::time::Duration;
 use std::{future, io};
 
 use cli::may_ignore_hangup;
-use rustix::process::Signal as Number;
+use rustix::process::{Pid, Signal as Number, getppid};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// The signals that ask the process to stop. SIGXCPU announces SIGKILL.
@@ -26,17 +27,24 @@ const IGNORED: &[(&str, Number)] = &[
     ("SIGXFSZ", Number::XFSZ),
 ];
 
+/// The interval at which a watched parent is checked.
+const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 /// A listener for the signals that ask the process to stop.
 pub(super) struct StopSignals {
     stopping: Listeners,
     ignored: Listeners,
+    parent: Option<Pid>,
 }
 
 impl StopSignals {
-    pub(super) fn listen() -> io::Result<Self> {
+    /// Begins to listen. The end of `parent`, if there is one, counts as such a signal.
+    pub(super) fn listen(parent: Option<Pid>) -> io::Result<Self> {
         let stopping =
             STOPPING.iter().filter(|(_, number)| *number != Number::HUP || !may_ignore_hangup());
-        Ok(Self { stopping: Listeners::new(stopping)?, ignored: Listeners::new(IGNORED.iter())? })
+        let stopping = Listeners::new(stopping)?;
+        let ignored = Listeners::new(IGNORED.iter())?;
+        Ok(Self { stopping, ignored, parent })
     }
 
     /// Waits for a signal that asks the process to stop, and returns its name.
@@ -44,9 +52,24 @@ impl StopSignals {
         loop {
             tokio::select! {
                 name = self.stopping.next() => return name,
+                () = parent_exit(self.parent) => return "the parent process has ended",
                 signal = self.ignored.next() => tracing::warn!(signal, "ignoring a signal; SIGTERM stops the broker"),
             }
         }
+    }
+}
+
+/// Waits until the parent has ended, or forever if none is watched.
+///
+/// Linux could send a signal instead (`PR_SET_PDEATHSIG`). But it does so as soon as the *thread*
+/// that has started this process ends, and test runners have pools of threads.
+async fn parent_exit(parent: Option<Pid>) {
+    if parent.is_none() {
+        return future::pending().await;
+    }
+    // An orphan gets another parent.
+    while getppid() == parent {
+        tokio::time::sleep(PARENT_POLL_INTERVAL).await;
     }
 }
 

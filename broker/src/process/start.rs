@@ -12,9 +12,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use cli::Failure;
-use cli::terminal::print_note;
+use cli::terminal::{print_error, print_note};
 use config::{ConfigError, RegistryContainer, Settings, Severity, Sources, load};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Pid, Resource, Rlimit, getrlimit, setrlimit};
 use server::lifecycle::StartError;
 use server::lifecycle::load_checked;
 
@@ -98,7 +98,12 @@ mod exit {
 
 /// Runs `sapwood dev`.
 pub fn dev(options: &DevOptions) -> ExitCode {
+    let parent = options.watched_parent();
     logging::begin(options.log_format, "warn");
+    if options.nodes > 1 && options.port == 0 {
+        let message = "a cluster needs consecutive ports; give --port the first of them, not 0";
+        return fail(exit::CONFIGURATION, message);
+    }
     let options = &options.clone().avoiding_busy_registry_port();
     let ephemeral = match options.ephemeral.then(EphemeralDir::create).transpose() {
         Ok(dir) => dir,
@@ -115,16 +120,16 @@ pub fn dev(options: &DevOptions) -> ExitCode {
         Ok((sources, dir))
     });
     match sources {
-        Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir)),
+        Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir, parent)),
         Ok((sources, dir)) => {
-            serve(&sources, dev_cluster::prepare_demo(options, &dir), |running| {
+            serve(&sources, parent, dev_cluster::prepare_demo(options, &dir), |running| {
                 let address = running.first_address();
                 let demo = address.parse().ok().filter(|_| options.demo);
                 let console = running.http_address();
                 let registry = running.registry_address();
                 let members = Vec::new();
-                print!("{}", Banner { options, address, console, registry, dir: &dir, members });
-                demo.map(|address| Demo::begin(vec![address]))
+                Banner { options, address, console, registry, dir: &dir, members }.print()?;
+                Ok(demo.map(|address| Demo::begin(vec![address])))
             })
         }
         Err(error) => fail(exit::CONFIGURATION, &error.to_string()),
@@ -141,13 +146,13 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
         Err(error) => return fail(exit::CONFIGURATION, &error.to_string()),
     };
     match RegistryContainer::of(&sources) {
-        None => serve(&sources, async { Ok(()) }, |running| {
+        None => serve(&sources, None, async { Ok(()) }, |running| {
             let addresses = running.addresses();
             print_note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
             if sources.is_in_image() {
                 announce_as_kafka(&sources);
             }
-            None
+            Ok(None)
         }),
         Some(Ok(container)) => {
             raise_file_limit();
@@ -213,12 +218,13 @@ fn export_keytab_path(settings: &Settings) {
     }
 }
 
-/// Awaits `prepare`, and then serves until asked to stop. If `announce` begins a demo, that stops
-/// before the broker.
+/// Awaits `prepare`, and then serves until asked to stop, or until `parent` has ended. If `announce`
+/// begins a demo, that stops before the broker.
 fn serve(
     sources: &Sources,
+    parent: Option<Pid>,
     prepare: impl Future<Output = io::Result<()>>,
-    announce: impl FnOnce(&Running) -> Option<Demo>,
+    announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> ExitCode {
     raise_file_limit();
     let settings = match configure(sources) {
@@ -227,7 +233,7 @@ fn serve(
     };
     #[cfg(feature = "gssapi")]
     export_keytab_path(&settings);
-    run_to_end(run_until_signal(settings, prepare, announce))
+    run_to_end(run_until_signal(settings, parent, prepare, announce))
 }
 
 /// Runs the main task of the process on a new runtime, and reports its error.
@@ -249,11 +255,12 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
 
 async fn run_until_signal(
     settings: Settings,
+    parent: Option<Pid>,
     prepare: impl Future<Output = io::Result<()>>,
-    announce: impl FnOnce(&Running) -> Option<Demo>,
+    announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> Result<(), StartError> {
     // Installed first, so that no signal is missed while the broker starts.
-    let mut stop = StopSignals::listen()?;
+    let mut stop = StopSignals::listen(parent)?;
     supervisor::starting();
     let start = async {
         prepare.await?;
@@ -276,7 +283,15 @@ async fn run_until_signal(
     if let Some(text) = cli::unoptimized_note() {
         print_note(text);
     }
-    let demo = announce(&running);
+    let demo = match announce(&running) {
+        Ok(demo) => demo,
+        // Nobody has learnt the addresses. Stop cleanly, so that no file appears after an ephemeral
+        // directory has been removed.
+        Err(error) => {
+            running.stop().await;
+            return Err(error.into());
+        }
+    };
     let reason = tokio::select! {
         reason = stop.recv() => reason,
         failed = running.failed() => {
@@ -315,6 +330,6 @@ fn configure(sources: &Sources) -> Result<Settings, ExitCode> {
 }
 
 fn fail(code: u8, message: &str) -> ExitCode {
-    eprintln!("error: {message}");
+    print_error(format!("error: {message}"));
     ExitCode::from(code)
 }

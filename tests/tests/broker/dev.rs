@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sapwood_tests::fixtures::laptop::Laptop;
 use sapwood_tests::fixtures::readme::{Reader, check_build_note, modes};
-use sapwood_tests::process::{http, wait};
+use sapwood_tests::process::{free_port, http, wait};
 use serde_json::Value;
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -162,7 +162,8 @@ fn a_busy_port_of_the_registry_causes_only_a_warning() {
     let _busy = TcpListener::bind("127.0.0.1:8081");
     let laptop = Laptop::with_free_ports();
     // The `#` hides the flags that the laptop adds.
-    let banner = laptop.start("dev --port 0 --override http.listener= #").banner();
+    let words = format!("dev --port {} --override http.listener= #", free_port());
+    let banner = laptop.start(&words).banner();
     assert!(banner.contains("cannot serve the schema registry on 127.0.0.1:8081"), "{banner}");
     assert!(!banner.contains("schemas  "), "{banner}");
 }

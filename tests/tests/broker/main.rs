@@ -12,6 +12,7 @@ mod configs;
 mod console;
 mod crash;
 mod dev;
+mod dev_for_tests;
 mod docs;
 mod graphite;
 mod group_protocols;
