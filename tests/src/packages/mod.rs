@@ -66,6 +66,15 @@ impl Packages {
         Ok(self.dir.path().join(format!("sapwood-{}-1.{ARCH}.rpm", self.version)))
     }
 
+    /// Builds the wheel with the same binary, and returns its path.
+    pub fn wheel(&self) -> Result<PathBuf> {
+        let mut build = Command::new(workspace().join("packaging/build"));
+        build.env("OUT", self.dir.path()).env("VERSION", self.version).env("COMPRESSION", "fast");
+        let output = run_checked("packaging/build", build.arg("wheel"), LIMIT)?;
+        let path = output.lines().find_map(|line| line.strip_prefix("built "));
+        Ok(path.context("no path of the wheel")?.into())
+    }
+
     /// Builds the root file system of the container image with the same binary, and returns its
     /// path.
     pub fn image(&self) -> Result<PathBuf> {

@@ -15,3 +15,4 @@ mod packages_shipped;
 mod partitions;
 mod readme;
 mod secure;
+mod wheel;

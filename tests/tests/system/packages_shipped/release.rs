@@ -26,6 +26,8 @@ sapwood-1.2.3-linux-x86_64.cdx.json
 sapwood-1.2.3-linux-x86_64.tar.gz
 sapwood-1.2.3-minimal-oci.tar
 sapwood-1.2.3-oci.tar
+sapwood-1.2.3-py3-none-manylinux2014_aarch64.manylinux_2_17_aarch64.musllinux_1_1_aarch64.whl
+sapwood-1.2.3-py3-none-manylinux2014_x86_64.manylinux_2_17_x86_64.musllinux_1_1_x86_64.whl
 sapwood-1.2.3.tgz
 sapwood_1.2.3_amd64.deb
 sapwood_1.2.3_arm64.deb
