@@ -1,4 +1,5 @@
-# Publishes a release when a tag such as v1.2.3 is pushed: its files on GitHub, and its image and Helm chart in GitHub's registry.
+# Publishes a release when a tag such as v1.2.3 is pushed: its files on GitHub, its image and Helm chart in GitHub's registry,
+# and its wheels on PyPI.
 name: release
 
 on:
@@ -108,3 +109,19 @@ jobs:
           flags+=(--notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md).")
           [[ $GITHUB_REF_NAME != *-* ]] || flags+=(--prerelease)
           gh release create "$GITHUB_REF_NAME" "${flags[@]}" SHA256SUMS sapwood*
+
+  # PyPI never accepts a version twice, so this comes last. It trusts this workflow and environment, and needs no token.
+  pypi:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+      - name: Select the wheels
+        run: mkdir dist && mv ./*.whl dist/
+      - uses: pypa/gh-action-pypi-publish@release/v1
