@@ -122,15 +122,29 @@ impl DevOptions {
     }
 }
 
-/// A directory that is removed when the broker stops.
+/// A temporary directory that is removed when the broker stops.
 #[derive(Debug)]
 pub(super) struct EphemeralDir(PathBuf);
 
 impl EphemeralDir {
-    pub(super) fn create() -> io::Result<Self> {
-        let path = std::env::temp_dir().join(format!("sapwood-{}", uuid::Uuid::new_v4()));
-        std::fs::create_dir_all(&path)?;
-        Ok(Self(path))
+    /// Chooses the path. The broker creates the directory later, when a signal can no longer end
+    /// the process without removing it. Fails if data would be stored elsewhere, and left behind.
+    pub(super) fn choose(overrides: &[String]) -> Result<Self, String> {
+        for setting in overrides {
+            let key = setting.split('=').next().unwrap_or_default().trim();
+            if ["log.dirs", "metadata.log.dir"].contains(&key) {
+                return Err(format!("--ephemeral chooses the directory, so {key} cannot be set"));
+            }
+        }
+        let parent = std::env::temp_dir();
+        // `log.dirs` is a list.
+        if parent.to_string_lossy().contains(',') {
+            let parent = parent.display();
+            return Err(format!(
+                "{parent} has a comma in its path; set TMPDIR to another directory"
+            ));
+        }
+        Ok(Self(parent.join(format!("sapwood-{}", uuid::Uuid::new_v4()))))
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -140,7 +154,9 @@ impl EphemeralDir {
 
 impl Drop for EphemeralDir {
     fn drop(&mut self) {
-        if let Err(error) = std::fs::remove_dir_all(&self.0) {
+        if let Err(error) = std::fs::remove_dir_all(&self.0)
+            && error.kind() != io::ErrorKind::NotFound
+        {
             print_error(format!("cannot remove {}: {error}", self.0.display()));
         }
     }

@@ -56,6 +56,9 @@ pub struct StartArguments {
     /// The format of the log
     #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
     pub log_format: LogFormat,
+    /// Stop once this process is no longer the parent; `sapwood dev` passes it to its brokers
+    #[arg(long, hide = true, value_name = "PID", value_parser = clap::value_parser!(i32).range(1..))]
+    pub parent: Option<i32>,
 }
 
 impl StartArguments {
@@ -105,12 +108,11 @@ pub fn dev(options: &DevOptions) -> ExitCode {
         return fail(exit::CONFIGURATION, message);
     }
     let options = &options.clone().avoiding_busy_registry_port();
-    let ephemeral = match options.ephemeral.then(EphemeralDir::create).transpose() {
-        Ok(dir) => dir,
-        Err(error) => {
-            return fail(exit::FAILED, &format!("cannot create a temporary directory: {error}"));
-        }
-    };
+    let ephemeral =
+        match options.ephemeral.then(|| EphemeralDir::choose(&options.overrides)).transpose() {
+            Ok(dir) => dir,
+            Err(message) => return fail(exit::CONFIGURATION, &message),
+        };
     let chosen =
         ephemeral.as_ref().map(|dir| dir.path().to_owned()).or_else(|| options.dir.clone());
     // The default directory depends on the environment.
@@ -122,7 +124,8 @@ pub fn dev(options: &DevOptions) -> ExitCode {
     match sources {
         Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir, parent)),
         Ok((sources, dir)) => {
-            serve(&sources, parent, dev_cluster::prepare_demo(options, &dir), |running| {
+            let shutdown = Shutdown { parent, interrupts_start: !options.ephemeral };
+            serve(&sources, shutdown, dev_cluster::prepare_demo(options, &dir), |running| {
                 let address = running.first_address();
                 let demo = address.parse().ok().filter(|_| options.demo);
                 let console = running.http_address();
@@ -145,8 +148,10 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
         Ok(sources) => sources,
         Err(error) => return fail(exit::CONFIGURATION, &error.to_string()),
     };
+    let parent = arguments.parent.and_then(Pid::from_raw);
+    let shutdown = Shutdown { parent, interrupts_start: true };
     match RegistryContainer::of(&sources) {
-        None => serve(&sources, None, async { Ok(()) }, |running| {
+        None => serve(&sources, shutdown, async { Ok(()) }, |running| {
             let addresses = running.addresses();
             print_note(format!("sapwood {} serves on {addresses}", env!("CARGO_PKG_VERSION")));
             if sources.is_in_image() {
@@ -218,11 +223,21 @@ fn export_keytab_path(settings: &Settings) {
     }
 }
 
-/// Awaits `prepare`, and then serves until asked to stop, or until `parent` has ended. If `announce`
-/// begins a demo, that stops before the broker.
+/// When a broker stops.
+#[derive(Clone, Copy)]
+struct Shutdown {
+    /// The process whose end counts as a signal to stop.
+    parent: Option<Pid>,
+    /// False if a signal has to wait until the broker has started. The threads of an interrupted
+    /// start keep writing, and would recreate an ephemeral directory after its removal.
+    interrupts_start: bool,
+}
+
+/// Awaits `prepare`, and then serves until asked to stop. If `announce` begins a demo, that stops
+/// before the broker.
 fn serve(
     sources: &Sources,
-    parent: Option<Pid>,
+    shutdown: Shutdown,
     prepare: impl Future<Output = io::Result<()>>,
     announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> ExitCode {
@@ -233,7 +248,7 @@ fn serve(
     };
     #[cfg(feature = "gssapi")]
     export_keytab_path(&settings);
-    run_to_end(run_until_signal(settings, parent, prepare, announce))
+    run_to_end(run_until_signal(settings, shutdown, prepare, announce))
 }
 
 /// Runs the main task of the process on a new runtime, and reports its error.
@@ -255,23 +270,25 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
 
 async fn run_until_signal(
     settings: Settings,
-    parent: Option<Pid>,
+    shutdown: Shutdown,
     prepare: impl Future<Output = io::Result<()>>,
     announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> Result<(), StartError> {
     // Installed first, so that no signal is missed while the broker starts.
-    let mut stop = StopSignals::listen(parent)?;
+    let mut stop = StopSignals::listen(shutdown.parent)?;
     supervisor::starting();
-    let start = async {
-        prepare.await?;
-        Box::pin(Running::start(settings)).await
-    };
-    let running = tokio::select! {
-        running = start => running?,
-        // Startup may be interrupted at any step: the next start continues from the state on disk.
+    tokio::select! {
+        prepared = prepare => prepared?,
         reason = stop.recv() => {
-            tracing::info!(reason, "stopping");
-            supervisor::stopping(reason);
+            report_stopping(reason);
+            return Ok(());
+        }
+    }
+    let running = tokio::select! {
+        running = Box::pin(Running::start(settings)) => running?,
+        // Startup may be interrupted at any step: the next start continues from the state on disk.
+        reason = stop.recv(), if shutdown.interrupts_start => {
+            report_stopping(reason);
             return Ok(());
         }
     };
@@ -299,8 +316,7 @@ async fn run_until_signal(
             return Err(failed);
         }
     };
-    tracing::info!(reason, "stopping");
-    supervisor::stopping(reason);
+    report_stopping(reason);
     if let Some(demo) = demo {
         demo.stop().await;
     }
@@ -312,6 +328,11 @@ async fn run_until_signal(
     }
     running.stop().await;
     Ok(())
+}
+
+fn report_stopping(reason: &str) {
+    tracing::info!(reason, "stopping");
+    supervisor::stopping(reason);
 }
 
 fn configure(sources: &Sources) -> Result<Settings, ExitCode> {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import selectors
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -36,11 +37,11 @@ class Broker:
     console_url: str | None
     """The address of the web console and the metrics, unless `config` turns them off."""
 
-    def __init__(self, config: Mapping[str, str | int | float | bool] | None = None) -> None:
+    def __init__(self, config: Mapping[str, object] | None = None) -> None:
         command = [find_binary(), "dev", "--ephemeral", "--port=0", "--output=json", "--exit-with-parent", "--log-format=text"]
         for key, value in (config or {}).items():
-            text = str(value).lower() if isinstance(value, bool) else str(value)
-            command.append(f"--override={key}={text}")
+            command.append(f"--override={key}={_property_text(value)}")
+        self._data_dir: str | None = None
         # Unlike a pipe, a file never blocks the broker. It has no name, so it cannot be left behind.
         self._log = tempfile.TemporaryFile()
         # In a session of its own, the broker survives a SIGKILL to the runner's process group, and can still clean up.
@@ -61,14 +62,21 @@ class Broker:
             log = self._terminate()
             raise StartError(log.strip() or f"sapwood did not start; its exit status is {self._process.returncode}")
         addresses = json.loads(line)
+        self._data_dir = addresses["data_dir"]
         self.bootstrap_servers = addresses["bootstrap_servers"]
         self.schema_registry_url = addresses["schema_registry_url"]
         self.console_url = addresses["console_url"]
 
     def stop(self) -> None:
         """Stops the broker, and writes its warnings to standard error. Does nothing the second time."""
-        if not self._log.closed:
-            sys.stderr.write(self._terminate())
+        if self._log.closed:
+            return
+        log = self._terminate()
+        if self._process.returncode != 0 and self._data_dir is not None:
+            log += f"sapwood has crashed or was killed; its exit status is {self._process.returncode}\n"
+            shutil.rmtree(self._data_dir, ignore_errors=True)
+        if sys.stderr is not None:
+            sys.stderr.write(log)
 
     def __enter__(self) -> Broker:
         return self
@@ -100,6 +108,15 @@ class Broker:
         with self._log:
             self._log.seek(0)
             return self._log.read().decode(errors="replace")
+
+
+def _property_text(value: object) -> str:
+    """Returns a value as server.properties would have it."""
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, (list, tuple)):
+        return ",".join(map(_property_text, value))
+    return str(value)
 
 
 def _environment() -> dict[str, str]:

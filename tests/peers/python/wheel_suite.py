@@ -44,7 +44,7 @@ def test_parallel_brokers_share_nothing(sapwood_broker, number):
     consumer.close()
 
 
-@pytest.mark.parametrize("sapwood_config", [{"num.partitions": 3, "auto.create.topics.enable": True}])
+@pytest.mark.parametrize("sapwood_config", [{"num.partitions": 3, "auto.create.topics.enable": True, "metrics.compat": ["jmx", "exporter"]}])
 def test_single_broker_takes_a_configuration(sapwood_broker):
     producer = Producer({"bootstrap.servers": sapwood_broker.bootstrap_servers})
     producer.produce("orders", "first")
@@ -64,3 +64,9 @@ def test_single_broker_ignores_the_variables_of_the_application(monkeypatch):
 def test_single_broker_explains_why_it_does_not_start():
     with pytest.raises(sapwood.StartError, match="num.partitions"):
         sapwood.Broker({"num.partitions": "many"})
+
+
+def test_single_broker_that_crashes_is_reported(capsys):
+    with sapwood.Broker() as broker:
+        broker._process.kill()
+    assert "its exit status is -9" in capsys.readouterr().err

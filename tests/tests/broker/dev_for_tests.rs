@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use sapwood_tests::fixtures::laptop::Laptop;
 use sapwood_tests::process::{binary, http, wait};
 use serde_json::Value;
@@ -51,11 +52,7 @@ impl Runner {
         self.shell.kill().expect("it is killed");
         wait::until("the removal of the data", LIMIT, || is_empty(&self.temporary).then_some(()))
             .expect("the broker stops");
-        let addresses = self.banner["bootstrap_servers"].as_str().expect("addresses");
-        for address in addresses.split(',') {
-            let is_closed = || TcpStream::connect(address).is_err().then_some(());
-            wait::until("the end of the broker", LIMIT, is_closed).expect(address);
-        }
+        await_closed_ports(&self.banner);
     }
 }
 
@@ -64,6 +61,13 @@ impl Drop for Runner {
         // Both calls do nothing if the shell has ended.
         let _ = self.shell.kill();
         let _ = self.shell.wait();
+    }
+}
+
+fn await_closed_ports(banner: &Value) {
+    for address in banner["bootstrap_servers"].as_str().expect("addresses").split(',') {
+        let is_closed = || TcpStream::connect(address).is_err().then_some(());
+        wait::until("the end of the broker", LIMIT, is_closed).expect(address);
     }
 }
 
@@ -117,8 +121,56 @@ fn a_broker_whose_addresses_nobody_reads_stops() {
 }
 
 #[test]
-fn a_cluster_refuses_to_pick_free_ports() {
-    let script = "timeout 100 sapwood dev -n 3 --port 0 || echo code $?";
-    let output = Laptop::with_free_ports().shell(script);
-    assert!(output.contains("consecutive ports") && output.ends_with("code 2\n"), "{output}");
+fn the_brokers_of_a_killed_cluster_stop() {
+    let laptop = Laptop::with_free_ports();
+    let first: SocketAddr = laptop.address().parse().expect("an address");
+    let mut command = Command::new(binary().expect("the binary"));
+    command.args(["dev", "-n", "3", "-o", "json", "--port", &first.port().to_string()]);
+    command.args(["--override", "http.listener=", "--override", "schema.registry.listener="]);
+    command.arg("--dir").arg(laptop.home()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut cluster = command.spawn().expect("it starts");
+    let mut line = String::new();
+    let read = BufReader::new(cluster.stdout.take().expect("a pipe")).read_line(&mut line);
+    cluster.kill().expect("it is killed");
+    cluster.wait().expect("it ends");
+    read.expect("a line");
+    await_closed_ports(&serde_json::from_str(&line).expect(&line));
+}
+
+/// Regression: the directory was created before the signal handlers, and an interrupted start
+/// recreated it.
+#[test]
+fn a_signal_during_the_start_leaves_no_data() {
+    for step in 0..30 {
+        let delay = Duration::from_micros(500 * step);
+        let temporary = TempDir::new().expect("a directory");
+        let mut command = Command::new(binary().expect("the binary"));
+        command.args(["dev", "--ephemeral", "--port=0"]).env("TMPDIR", temporary.path());
+        command.stdout(Stdio::null()).stderr(Stdio::null());
+        let mut broker = command.spawn().expect("it starts");
+        // The steps of interest follow the creation of the directory, however slow the machine is.
+        while is_empty(&temporary) && broker.try_wait().expect("its status").is_none() {
+            wait::pause(Duration::from_micros(200));
+        }
+        wait::pause(delay);
+        kill_process(Pid::from_child(&broker), Signal::TERM).expect("a signal");
+        let status = broker.wait().expect("it ends");
+        assert!(status.success() && is_empty(&temporary), "{status} after {delay:?}");
+    }
+}
+
+#[test]
+fn flags_that_cannot_work_are_refused() {
+    let laptop = Laptop::with_free_ports();
+    for (variables, flags, reason) in [
+        ("", "-n 3", "consecutive ports"),
+        ("", "--ephemeral --override log.dirs=data", "log.dirs cannot be set"),
+        ("", "--ephemeral --override metadata.log.dir=data", "metadata.log.dir cannot be set"),
+        ("TMPDIR=$HOME/a,b", "--ephemeral", "has a comma"),
+    ] {
+        let script =
+            format!("{variables} timeout 100 sapwood dev --port 0 {flags} || echo code $?");
+        let output = laptop.shell(&script);
+        assert!(output.contains(reason) && output.ends_with("code 2\n"), "{output}");
+    }
 }

@@ -99,7 +99,7 @@ fn the_fixture_serves_parallel_tests_and_leaves_nothing_behind() {
     for (tests, flags, passed) in [
         (python_blocks(&read("docs/guides/test-suites.md")), "", 2),
         (python_blocks(&read("packaging/python/README.md")), "", 1),
-        (suite.clone(), "-k single_broker", 3),
+        (suite.clone(), "-k single_broker", 4),
         (suite.clone(), "-k parallel_brokers -n 8", PARALLEL),
     ] {
         let project = Project::new(&tests);
