@@ -95,7 +95,7 @@ impl DevOptions {
             "schema.registry.enable=true".to_owned(),
             format!("{REGISTRY_LISTENER}{REGISTRY_ADDRESS}"),
         ];
-        // Whoever asks for a free port runs several brokers, whose other ports would collide too.
+        // A free port is meant for parallel brokers, whose other ports would collide too.
         if self.port == 0 {
             settings.push(format!("{HTTP_LISTENER}{FREE_ADDRESS}"));
             settings.push(format!("{REGISTRY_LISTENER}{FREE_ADDRESS}"));
