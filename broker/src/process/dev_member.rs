@@ -85,7 +85,7 @@ impl Member {
     pub(super) fn start(&mut self) -> io::Result<()> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["server", "start", "--quiet"]).stdin(Stdio::null()).stdout(Stdio::null());
-        // If this process is killed, nobody else would stop the broker.
+        // Without this flag, the broker would keep running after this process is killed.
         command.arg(format!("--parent={}", std::process::id()));
         command.args(self.settings.iter().flat_map(|setting| ["--override", setting]));
         // By default only errors are logged: this process prints the status messages for all

@@ -56,7 +56,7 @@ pub struct StartArguments {
     /// The format of the log
     #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
     pub log_format: LogFormat,
-    /// Stop once this process is no longer the parent; `sapwood dev` passes it to its brokers
+    /// Stop when the parent with this process id exits; set by `sapwood dev` for its brokers
     #[arg(long, hide = true, value_name = "PID", value_parser = clap::value_parser!(i32).range(1..))]
     pub parent: Option<i32>,
 }
