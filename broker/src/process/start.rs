@@ -124,7 +124,7 @@ pub fn dev(options: &DevOptions) -> ExitCode {
     match sources {
         Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir, parent)),
         Ok((sources, dir)) => {
-            let shutdown = Shutdown { parent, interrupts_start: !options.ephemeral };
+            let shutdown = ShutdownPolicy { parent, interrupts_start: !options.ephemeral };
             serve(&sources, shutdown, dev_cluster::prepare_demo(options, &dir), |running| {
                 let address = running.first_address();
                 let demo = address.parse().ok().filter(|_| options.demo);
@@ -149,7 +149,7 @@ pub fn run(arguments: &StartArguments) -> ExitCode {
         Err(error) => return fail(exit::CONFIGURATION, &error.to_string()),
     };
     let parent = arguments.parent.and_then(Pid::from_raw);
-    let shutdown = Shutdown { parent, interrupts_start: true };
+    let shutdown = ShutdownPolicy { parent, interrupts_start: true };
     match RegistryContainer::of(&sources) {
         None => serve(&sources, shutdown, async { Ok(()) }, |running| {
             let addresses = running.addresses();
@@ -225,7 +225,7 @@ fn export_keytab_path(settings: &Settings) {
 
 /// When a broker stops.
 #[derive(Clone, Copy)]
-struct Shutdown {
+struct ShutdownPolicy {
     /// The process whose end counts as a signal to stop.
     parent: Option<Pid>,
     /// False if a signal has to wait until the broker has started. The threads of an interrupted
@@ -237,7 +237,7 @@ struct Shutdown {
 /// before the broker.
 fn serve(
     sources: &Sources,
-    shutdown: Shutdown,
+    shutdown: ShutdownPolicy,
     prepare: impl Future<Output = io::Result<()>>,
     announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> ExitCode {
@@ -270,7 +270,7 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
 
 async fn run_until_signal(
     settings: Settings,
-    shutdown: Shutdown,
+    shutdown: ShutdownPolicy,
     prepare: impl Future<Output = io::Result<()>>,
     announce: impl FnOnce(&Running) -> io::Result<Option<Demo>>,
 ) -> Result<(), StartError> {

@@ -44,7 +44,7 @@ use super::correct::correct;
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 use super::message_set;
-use super::walk::{Step, Walked};
+use super::walk::{Step, WalkSummary};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
@@ -269,7 +269,7 @@ fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {
 pub(super) struct Summary {
     pub(super) max_timestamp: TimestampMs,
     pub(super) offsets_consecutive: bool,
-    pub(super) walked: Walked,
+    pub(super) walked: WalkSummary,
 }
 
 /// Reads all records and checks them against the rules.
@@ -280,7 +280,7 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     let mut seen = Summary {
         max_timestamp: TimestampMs::NONE,
         offsets_consecutive: true,
-        walked: Walked::default(),
+        walked: WalkSummary::default(),
     };
     let walked = batch.walk_and_keep(
         rules.decompressed_len_max,

@@ -33,7 +33,7 @@ pub struct Step {
 
 /// The result of a walk.
 #[derive(Default)]
-pub(super) struct Walked {
+pub(super) struct WalkSummary {
     /// The number of bytes that were decompressed.
     pub(super) decompressed_len: usize,
     /// The decompressed records, if they were small enough to be decompressed at once.
@@ -117,17 +117,17 @@ impl RecordBatch {
         &self,
         limit: usize,
         visit: impl FnMut(Step),
-    ) -> Result<Walked, BatchError> {
+    ) -> Result<WalkSummary, BatchError> {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();
         let count = self.header().record_count;
         match self.header().compression() {
             Compression::None => {
-                walk_uncompressed(stored, count, visit).map(|()| Walked::default())
+                walk_uncompressed(stored, count, visit).map(|()| WalkSummary::default())
             }
             codec => {
                 let mut input = Decompressor::new(codec, stored, limit)?;
                 walk(&mut input, count, visit)?;
-                Ok(Walked {
+                Ok(WalkSummary {
                     decompressed_len: limit - input.left,
                     decompressed: input.reader.is_none().then_some(input.chunk),
                 })

@@ -36,8 +36,8 @@ use uuid::Uuid;
 
 /// Many short windows, so that one of them falls between the broker's periodic tasks even on a busy
 /// machine.
-const REQUESTS: Windows = Windows { count: 16, requests: 5 };
-const SCRAPES: Windows = Windows { count: 6, requests: 1 };
+const REQUESTS: SamplingPlan = SamplingPlan { count: 16, requests: 5 };
+const SCRAPES: SamplingPlan = SamplingPlan { count: 6, requests: 1 };
 /// The topics or groups that are added between two measurements of a scrape.
 const ADDED: usize = 30;
 const GROUP_PARTITIONS: i32 = 16;
@@ -94,12 +94,12 @@ impl Workload {
 }
 
 /// The number of measurements, and of the requests in each.
-struct Windows {
+struct SamplingPlan {
     count: usize,
     requests: usize,
 }
 
-impl Windows {
+impl SamplingPlan {
     /// Returns the growth of each counter for one request, in the window in which it grew least.
     fn lowest(&self, meter: &mut Meter, mut request: impl FnMut()) -> [f64; 2] {
         let mut least = [usize::MAX; 2];

@@ -13,7 +13,7 @@ use zstd::zstd_safe::{CCtx, DCtx};
 
 /// The state that outlives a batch. Each part is created on first use, and reset before each use.
 /// Together they occupy at most about 5 MB.
-pub(super) struct Contexts {
+pub(super) struct CodecContexts {
     /// The space for decompressed data. It still has the bytes of earlier batches.
     pub(super) buffer: Vec<u8>,
     pub(super) gzip_decoder: Option<flate2::Decompress>,
@@ -25,14 +25,15 @@ pub(super) struct Contexts {
 
 const SLOT_COUNT: usize = 16;
 
-static SLOTS: [Mutex<Contexts>; SLOT_COUNT] = [const { Mutex::new(Contexts::new()) }; SLOT_COUNT];
+static SLOTS: [Mutex<CodecContexts>; SLOT_COUNT] =
+    [const { Mutex::new(CodecContexts::new()) }; SLOT_COUNT];
 
 thread_local! {
     /// The index of the slot that this thread used last.
     static LAST_SLOT: Cell<usize> = const { Cell::new(0) };
 }
 
-impl Contexts {
+impl CodecContexts {
     pub(super) const fn new() -> Self {
         Self {
             buffer: Vec::new(),

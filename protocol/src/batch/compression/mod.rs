@@ -26,7 +26,7 @@ use std::io::{self, Read, Write};
 use bytes::Bytes;
 use zstd::zstd_safe::CCtx;
 
-use self::contexts::Contexts;
+use self::contexts::CodecContexts;
 use self::encoders::{compress_gzip, compress_zstd, configure_zstd, gzip_level};
 use self::lz4::Lz4Reader;
 use self::snappy::{SnappyReader, compress_snappy};
@@ -121,10 +121,10 @@ pub fn compress(
 ) -> Result<Vec<u8>, CompressionError> {
     let compressed = match codec {
         Compression::Gzip => {
-            Contexts::with(|kept| compress_gzip(&mut kept.gzip_encoder, level, data))
+            CodecContexts::with(|kept| compress_gzip(&mut kept.gzip_encoder, level, data))
         }
         Compression::Zstd => {
-            Contexts::with(|kept| compress_zstd(&mut kept.zstd_encoder, level, data))
+            CodecContexts::with(|kept| compress_zstd(&mut kept.zstd_encoder, level, data))
         }
         codec => {
             let out = Vec::with_capacity(data.len() / 2);

@@ -12,7 +12,7 @@ use twox_hash::XxHash32;
 use zstd::zstd_safe::{self, DCtx, InBuffer, OutBuffer, ResetDirective};
 
 use super::Compression;
-use super::contexts::Contexts;
+use super::contexts::CodecContexts;
 use super::lz4::{self, HAS_CONTENT_CHECKSUM, HAS_CONTENT_SIZE, UNCOMPRESSED};
 use super::snappy::SnappyReader;
 
@@ -33,12 +33,12 @@ pub(in crate::batch) fn decompress(
     if codec == Compression::None || data.len() > COMPRESSED_LEN_MAX {
         return None;
     }
-    let mut contexts = Contexts::acquire()?;
+    let mut contexts = CodecContexts::acquire()?;
     decompress_with(&mut contexts, codec, data, limit)
 }
 
 pub(super) fn decompress_with(
-    contexts: &mut Contexts,
+    contexts: &mut CodecContexts,
     codec: Compression,
     data: &[u8],
     limit: usize,

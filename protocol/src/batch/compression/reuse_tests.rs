@@ -49,7 +49,7 @@ fn zstd_runs(header: &[u8], lengths: &[u32]) -> Vec<u8> {
 
 #[test]
 fn interleaved_codecs_and_sizes_share_the_contexts() {
-    let mut contexts = Contexts::new();
+    let mut contexts = CodecContexts::new();
     for count in [500, 1, 7000, 16] {
         let data = events(count);
         for (codec, compressed) in encodings(&data) {
@@ -63,7 +63,7 @@ fn interleaved_codecs_and_sizes_share_the_contexts() {
 
 #[test]
 fn damaged_data_is_never_treated_differently_and_does_not_affect_the_next_batch() {
-    let mut contexts = Contexts::new();
+    let mut contexts = CodecContexts::new();
     let other_tenant = b"a secret of another tenant. ".repeat(20);
     for ((codec, intact), (_, next)) in
         encodings(&events(4)).into_iter().zip(encodings(&other_tenant))
@@ -89,7 +89,7 @@ fn damaged_data_is_never_treated_differently_and_does_not_affect_the_next_batch(
 
 #[test]
 fn a_large_zstd_window_is_left_to_a_decoder_that_is_not_kept() {
-    let mut contexts = Contexts::new();
+    let mut contexts = CodecContexts::new();
     for window_log in 10..=31u8 {
         let frame = zstd_runs(&[0, (window_log - 10) << 3], &[1000]);
         let decompressed = decompress_with(&mut contexts, Compression::Zstd, &frame, usize::MAX);
@@ -111,7 +111,7 @@ fn unusual_zstd_frames_are_left_to_the_streaming_decoder() {
         ("two frames", zstd_runs(&[0, 0], &[10]).repeat(2), true),
         ("an oversized block", zstd_runs(&single_segment, &[200_000]), false),
     ];
-    let mut contexts = Contexts::new();
+    let mut contexts = CodecContexts::new();
     for (case, frame, is_valid) in cases {
         let decompressed = decompress_with(&mut contexts, Compression::Zstd, &frame, usize::MAX);
         assert!(decompressed.is_none(), "{case}");
@@ -157,7 +157,7 @@ fn a_reused_gzip_encoder_writes_the_same_bytes() {
 
 #[test]
 fn the_codecs_work_while_the_pool_is_exhausted() {
-    let _held: Vec<_> = std::iter::from_fn(Contexts::acquire).collect();
+    let _held: Vec<_> = std::iter::from_fn(CodecContexts::acquire).collect();
     let data = events(16);
     for (codec, compressed) in encodings(&data) {
         assert_eq!(decompress(codec, &compressed.into(), data.len()).as_deref(), Ok(&data[..]));
