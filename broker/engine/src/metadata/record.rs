@@ -56,6 +56,11 @@ macro_rules! records {
                 match self { $(Self::$variant(_) => $kind,)* }
             }
 
+            /// Returns whether it may be written at this level of `metadata.version`.
+            pub(super) fn is_allowed_at(&self, level: MetadataVersion) -> bool {
+                match self { $(Self::$variant(_) => [$($since),+][0] <= level.level(),)* }
+            }
+
             /// Returns the version of its layout to write at this level of `metadata.version`.
             pub fn version(&self, level: MetadataVersion) -> u8 {
                 match self { $(Self::$variant(_) => level.newest(&[$($since),+]),)* }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::Offset;
 
 use super::{Backup, LogBackup};
-use crate::metadata::Record;
+use crate::metadata::{KNOWN_FEATURES, Record};
 
 /// No log reaches this offset, and no sum of lower ones overflows.
 const OFFSET_MAX: Offset = Offset(i64::MAX / 2);
@@ -17,6 +17,14 @@ impl Backup {
     pub fn check(&self) -> Result<(), &'static str> {
         if !is_snapshot(&self.records) {
             return Err("its metadata contradicts itself");
+        }
+        let features = self.features();
+        if features.check_known(KNOWN_FEATURES).is_err() {
+            return Err("it has features of a later release, which must restore it");
+        }
+        let level = features.metadata_version();
+        if !self.records.iter().all(|record| record.is_allowed_at(level)) {
+            return Err("it has records that its metadata.version does not allow");
         }
         let ascends = self.logs.is_sorted_by(|one, next| one.partition < next.partition);
         if ascends && self.logs.iter().all(has_possible_offsets) {

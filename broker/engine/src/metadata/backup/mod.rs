@@ -12,7 +12,7 @@ use storage::remote::{IncrementalSegmentName, RemoteLog, SliceSequence};
 pub use self::assembly::{Assembly, BrokerReport};
 pub use self::name::{BACKUPS_PREFIX, BackupKind, BackupName};
 use super::codec::{CodecError, Field, Reader, enums, put_varint, structs};
-use super::{Image, Record, RemoteOffsetRange, framing};
+use super::{Features, Image, Record, RemoteOffsetRange, framing};
 use crate::machine::fields::Encoded;
 
 const MAGIC: &[u8] = b"SWB1";
@@ -174,12 +174,16 @@ impl Backup {
         self.coordinators.put(&mut out);
         self.incremental_segments.put(&mut out);
         self.defaults.put(&mut out);
-        let features = self.records.iter().filter(|record| matches!(record, Record::Feature(_)));
-        let features = Image::default().apply(&Vec::from_iter(features.cloned()));
-        framing::encode(&self.records, features.features().metadata_version(), &mut out);
+        framing::encode(&self.records, self.features().metadata_version(), &mut out);
         let checksum = crc32fast::hash(&out[CHECKED_FROM..]);
         out[MAGIC.len()..CHECKED_FROM].copy_from_slice(&checksum.to_be_bytes());
         out.into()
+    }
+
+    /// Returns the feature levels of its cluster.
+    fn features(&self) -> Features {
+        let records = self.records.iter().filter(|record| matches!(record, Record::Feature(_)));
+        Image::default().apply(&Vec::from_iter(records.cloned())).features().clone()
     }
 
     /// Returns whether an object has the magic and the checksum of a backup.

@@ -4,8 +4,8 @@ use uuid::Uuid;
 
 use super::*;
 use crate::metadata::{
-    ClusterRecord, MissedMarker, MissedMarkerRecord, PartitionRecord, RemoteLogRecord, TopicRecord,
-    TrashState, TrashStateRecord,
+    ClusterRecord, FeatureRecord, METADATA_VERSION, MissedMarker, MissedMarkerRecord,
+    PartitionRecord, RemoteLogRecord, TopicRecord, TrashState, TrashStateRecord, samples,
 };
 
 const LOGS: (TopicId, PartitionIndex) = (TopicId(Uuid::from_u128(1)), PartitionIndex(0));
@@ -115,6 +115,17 @@ fn a_backup_that_is_truncated_or_damaged_anywhere_is_refused() {
         damaged[at] ^= 1;
         assert!(Backup::decode(&damaged).is_err(), "byte {at}");
         assert!(Backup::decode(&bytes[..at]).is_err(), "{at} bytes");
+    }
+}
+
+/// Regression test: a restore panicked when it wrote such records, and with a later feature it
+/// created a node that could not start.
+#[test]
+fn a_backup_is_restored_only_at_a_known_level_that_allows_its_records() {
+    for (level, is_valid) in [(0, false), (29, false), (32, false), (33, true), (i16::MAX, false)] {
+        let feature = FeatureRecord { name: METADATA_VERSION.into(), level };
+        let backup = Backup { records: vec![feature.into(), samples::acl()], ..backup() };
+        assert_eq!(backup.check().is_ok(), is_valid, "level {level}");
     }
 }
 
