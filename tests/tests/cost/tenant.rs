@@ -3,9 +3,10 @@
 //!
 //! Allocations, which the tests' names and messages call steps, measure the work. If a request with
 //! twice the items makes more than three times the allocations, its work is not linear. A loop that
-//! allocates nothing goes uncounted, so the CPU time has a limit too.
+//! allocates nothing goes uncounted, so a large CPU time must be linear too.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use std::{fs, process};
 
@@ -37,9 +38,14 @@ const ALLOCATIONS_IDLE: usize = 5000;
 /// The bytes of requests that an idle broker may hold. An idle connection keeps its buffer for a
 /// while.
 const REQUEST_BYTES_IDLE: f64 = 500_000.0;
-/// The limit for a request's processor time, in seconds. Comparing two full lists pairwise takes
-/// many times as long.
-const CPU_SECONDS_MAX: f64 = 2.0;
+/// The processor time, in seconds, above which a request must show that its items explain it.
+/// Comparing two full lists pairwise takes many times as long.
+const CPU_SECONDS_UNCHECKED: f64 = 2.0;
+/// The limit for any request, in seconds. The costliest ones take a fifth of it on slow machines.
+const CPU_SECONDS_MAX: f64 = 10.0;
+/// The factors by which four times the items may raise the time of such a request. It is 1 for a
+/// constant cost, 4 for a linear one and 16 for a quadratic one, on any machine.
+const LINEAR_GROWTH: RangeInclusive<f64> = 2.0..=8.0;
 /// The time for which a connection pushes requests, and for which its fetch waits.
 const FLOOD_DURATION: Duration = Duration::from_millis(1500);
 /// The time limit for the memory pools to empty. Abandoned members and sessions expire after at
@@ -160,6 +166,12 @@ struct Sweep {
     violations: Vec<String>,
 }
 
+/// The broker's work for one request.
+struct Cost {
+    allocations: usize,
+    cpu_seconds: f64,
+}
+
 impl Sweep {
     /// Checks that twice the items need about twice the allocations. It tries again before it
     /// fails, since the first request may load state.
@@ -179,8 +191,35 @@ impl Sweep {
         );
     }
 
-    /// Sends a request and reads its response. Returns the number of the broker's allocations.
+    /// Sends a request and checks its processor time. Returns the number of the broker's
+    /// allocations.
     fn call(&mut self, attack: &Attack, limit: usize) -> usize {
+        let cost = self.measure(attack, limit);
+        if cost.cpu_seconds > CPU_SECONDS_UNCHECKED {
+            self.check_linear_time(attack, limit);
+        }
+        cost.allocations
+    }
+
+    /// Checks that a slow request is slow only because of the number of its items. It tries again
+    /// before it fails, because the speed of a shared machine varies.
+    fn check_linear_time(&mut self, attack: &Attack, limit: usize) {
+        let mut violation = String::new();
+        for _ in 0..3 {
+            await_idle(self.ports);
+            let quarter = self.measure(attack, limit / 4).cpu_seconds;
+            let whole = self.measure(attack, limit).cpu_seconds;
+            let is_linear = LINEAR_GROWTH.contains(&(whole / quarter));
+            if whole <= CPU_SECONDS_UNCHECKED || (is_linear && whole <= CPU_SECONDS_MAX) {
+                return;
+            }
+            violation = format!("{whole:.1} s of processor time, and {quarter:.1} s for a quarter");
+        }
+        self.record_violation(attack, &format!("{limit} items"), &violation);
+    }
+
+    /// Sends a request, reads its response, and checks the broker's memory meanwhile.
+    fn measure(&mut self, attack: &Attack, limit: usize) -> Cost {
         let request = self.tenant.encode(attack, limit);
         let variant = format!("{limit} items");
         let allocations = heap::allocations();
@@ -194,11 +233,10 @@ impl Sweep {
                 &format!("status {status}: correct the attack's parameters"),
             );
         }
-        let seconds = cpu_seconds(process::id()) - cpu_before;
-        if seconds > CPU_SECONDS_MAX {
-            self.record_violation(attack, &variant, &format!("{seconds:.1} s of processor time"));
+        Cost {
+            allocations: heap::allocations() - allocations,
+            cpu_seconds: cpu_seconds(process::id()) - cpu_before,
         }
-        heap::allocations() - allocations
     }
 
     /// Checks that a request takes no more memory than its tenant is charged for it and for the
