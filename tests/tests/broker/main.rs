@@ -7,6 +7,7 @@ mod cli;
 mod client;
 mod cluster;
 mod compaction;
+mod compatibility;
 mod completion;
 mod configs;
 mod console;
