@@ -10,6 +10,7 @@ mod console;
 mod crash;
 mod dumps;
 mod fetch_sessions;
+mod fuzz;
 mod hostile;
 mod idle;
 mod log_files;

@@ -1,15 +1,14 @@
 //! Decodes arbitrary bytes as a request frame: the header, and then the body if the validator
 //! (`protocol::validator`) accepts it.
 //!
-//! A body that the validator accepts must decode. libFuzzer's limit on single allocations
-//! (`-malloc_limit_mb`) checks that declared lengths are not trusted when memory is reserved. The
-//! crate's tests check that decoding uses at most forty times the request size in memory.
+//! A body that the validator accepts must decode. The limit on single allocations checks that
+//! declared lengths are not trusted when memory is reserved. The tests of `protocol` check that
+//! decoding uses at most forty times the request size in memory.
 #![no_main]
 
 use bytes::Bytes;
-use libfuzzer_sys::fuzz_target;
-use protocol::header::decode_request_head;
 use protocol::codec::{DecodeError, RequestBody, decode_request};
+use protocol::header::decode_request_head;
 use protocol::{ApiKey, messages::*};
 
 fn decodes<R: RequestBody>(version: i16, body: &mut Bytes) {
@@ -18,10 +17,12 @@ fn decodes<R: RequestBody>(version: i16, body: &mut Bytes) {
     }
 }
 
-fuzz_target!(|data: &[u8]| {
+sapwood_fuzz::target!(check);
+
+fn check(data: &[u8]) -> Option<()> {
     let mut frame = Bytes::copy_from_slice(data);
-    let Ok(head) = decode_request_head(&mut frame) else { return };
-    let Some(key) = head.supported_key() else { return };
+    let head = decode_request_head(&mut frame).ok()?;
+    let key = head.supported_key()?;
     let body = &mut frame;
     match key {
         ApiKey::Produce => decodes::<ProduceRequest>(head.version, body),
@@ -48,4 +49,5 @@ fuzz_target!(|data: &[u8]| {
         }
         _ => _ = protocol::validator::check(key, head.version, body),
     }
-});
+    Some(())
+}

@@ -5,14 +5,15 @@
 #![no_main]
 
 use bytes::Bytes;
-use libfuzzer_sys::fuzz_target;
 use protocol::batch::batches;
 use protocol::batch::header::{HEADER_LEN, at};
 use protocol::batch::validate::{Rules, Valid, produced};
 use protocol::crc32c::crc32c;
 use protocol::ids::TimestampMs;
 
-fuzz_target!(|data: &[u8]| {
+sapwood_fuzz::target!(check);
+
+fn check(data: &[u8]) -> Option<()> {
     let mut bytes = data.to_vec();
     if bytes.len() >= HEADER_LEN {
         let length = (bytes.len() - 12) as i32;
@@ -34,4 +35,5 @@ fuzz_target!(|data: &[u8]| {
         assert_eq!(read, batch.header().record_count as usize);
         assert_eq!(batch.verify_crc(), Ok(()));
     }
-});
+    Some(())
+}
