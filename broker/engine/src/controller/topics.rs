@@ -13,8 +13,8 @@ use super::{
 };
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Brokers, ConfigResource, PartitionRecord, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
-    Trash,
+    Brokers, ConfigResource, METADATA_TOPIC, PartitionRecord, RemoveTopicRecord, Topic,
+    TopicRecord, TopicRef, Trash,
 };
 
 /// A request to create topics.
@@ -68,9 +68,6 @@ pub struct CreatedTopic {
     /// The replication factor.
     pub replication_factor: i16,
 }
-
-/// The cluster's own log, which clients may not create.
-const METADATA_TOPIC: &str = "__cluster_metadata";
 
 structs! {
     CreateTopics { topics, validate_only }

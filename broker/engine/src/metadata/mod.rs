@@ -71,6 +71,9 @@ pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;
 pub use topic_ref::TopicRef;
 
+/// The name of the metadata log. No topic may have it, because its directory is beside theirs.
+pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
+
 #[cfg(test)]
 mod samples;
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::Offset;
 
 use super::{Backup, LogBackup};
-use crate::metadata::{KNOWN_FEATURES, Record};
+use crate::metadata::{KNOWN_FEATURES, METADATA_TOPIC, Record};
 
 /// No log reaches this offset, and no sum of lower ones overflows.
 const OFFSET_MAX: Offset = Offset(i64::MAX / 2);
@@ -14,24 +14,21 @@ const OFFSET_MAX: Offset = Offset(i64::MAX / 2);
 impl Backup {
     /// Returns the reason why the backup is invalid, if it is. Applying the records of an invalid
     /// backup to an image may panic.
-    pub fn check(&self) -> Result<(), &'static str> {
+    pub fn check(&self) -> Result<(), String> {
         if !is_snapshot(&self.records) {
-            return Err("its metadata contradicts itself");
+            return Err("its metadata contradicts itself".into());
         }
         let features = self.features();
-        if features.check_known(KNOWN_FEATURES).is_err() {
-            return Err("it has features of a later release, which must restore it");
-        }
+        features.check_known(KNOWN_FEATURES).map_err(|unknown| unknown.to_string())?;
         let level = features.metadata_version();
         if !self.records.iter().all(|record| record.is_allowed_at(level)) {
-            return Err("it has records that its metadata.version does not allow");
+            return Err("it has records that its metadata.version does not allow".into());
         }
         let ascends = self.logs.is_sorted_by(|one, next| one.partition < next.partition);
-        if ascends && self.logs.iter().all(has_possible_offsets) {
-            Ok(())
-        } else {
-            Err("its partitions are out of order, or have impossible offsets")
+        if !ascends || !self.logs.iter().all(has_possible_offsets) {
+            return Err("its partitions are out of order, or have impossible offsets".into());
         }
+        Ok(())
     }
 }
 
@@ -50,6 +47,8 @@ fn is_snapshot(records: &[Record]) -> bool {
     let mut histories = BTreeSet::new();
     let mut brokers = BTreeSet::new();
     let is_coherent = records.iter().all(|record| match record {
+        // Its partition would share a directory with the Raft log.
+        Record::Topic(topic) if topic.name.as_str() == METADATA_TOPIC => false,
         Record::Topic(topic) => {
             live.insert(topic.id, &topic.name);
             names.insert(&topic.name) && partitions.insert(topic.id, 0).is_none()

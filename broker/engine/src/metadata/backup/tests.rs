@@ -129,6 +129,19 @@ fn a_backup_is_restored_only_at_a_known_level_that_allows_its_records() {
     }
 }
 
+/// Regression test: the deletion of this topic took the Raft log with it.
+#[test]
+fn a_backup_has_no_topic_with_the_name_of_the_metadata_log() {
+    let (id, partition) = LOGS;
+    for (topic, is_valid) in [("logs", true), ("__cluster_metadata", false)] {
+        let records = vec![
+            TopicRecord { id, name: name(topic) }.into(),
+            PartitionRecord::new(id, partition, &[NODE], &[NODE]).into(),
+        ];
+        assert_eq!(Backup { records, ..backup() }.check().is_ok(), is_valid, "{topic}");
+    }
+}
+
 #[test]
 fn only_the_exact_key_of_a_backup_parses() {
     let key = "backups/a_b/00000000000000000012_0000000000000000000000000000000f_70_consistent";

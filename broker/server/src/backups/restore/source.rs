@@ -354,7 +354,7 @@ async fn read(store: &dyn Store, name: &BackupName) -> Result<Backup, RestoreErr
     let whole = Location { key: key.into(), range: 0..bytes };
     let bytes = requests::get(store, &whole).await?;
     let backup = Backup::decode(&bytes).map_err(|error| unreadable(error.to_string()))?;
-    backup.check().map_err(|reason| unreadable(reason.into()))?;
+    backup.check().map_err(unreadable)?;
     Ok(backup)
 }
 
