@@ -37,9 +37,7 @@ fn kafka_streams_reads_each_record_once_through_a_switch() {
 fn read_through_a_switch(libraries: &[Library]) {
     let migration = Migration::start("4.3.1", 1);
     let mut services = Services::start(libraries, &migration.source);
-    services.await_members(&migration.source);
-    services.await_progress();
-    services.stop();
+    services.stop_between_rebalances(&migration.source);
     migration.switch("switch");
     migration.await_same_records();
     migration.on_target("link finish kafka --yes");
@@ -51,7 +49,7 @@ fn read_through_a_switch(libraries: &[Library]) {
     services.await_members(&migration.target);
     services.await_progress();
     services.await_no_gap();
-    services.stop();
+    services.stop_between_rebalances(&migration.target);
     services.assert_no_duplicate_read();
     services.assert_stored_once(&migration.target);
 }

@@ -89,6 +89,18 @@ impl Services {
         }
     }
 
+    /// Like [`Self::stop`], but lets each group become stable before its next member stops. A
+    /// consumer that closes during a rebalance may lose its last commit, with any broker.
+    pub(super) fn stop_between_rebalances(&mut self, bootstrap: &str) {
+        while !self.running.is_empty() {
+            self.await_members(bootstrap);
+            let mut service = self.running.remove(0);
+            service.await_progress().expect("progress");
+            service.stop().expect("no errors");
+            self.stopped.push(service);
+        }
+    }
+
     /// Checks that the topic has exactly the acknowledged records, each once. The services must
     /// have stopped.
     pub(super) fn assert_stored_once(&self, bootstrap: &str) {
