@@ -15,6 +15,9 @@ use uuid::Uuid;
 
 use super::{Step, Subject, TestHost, check_all_properties, run_steps};
 
+/// A feature with three levels. A restore refuses a backup with an unknown one.
+const FEATURE: &str = "transaction.version";
+
 /// The controller with short sessions, starting with an empty cluster.
 struct Controllers;
 
@@ -25,7 +28,7 @@ impl Subject for Controllers {
     fn fresh(&self) -> Controller {
         let options = Options {
             session_timeout: Duration::from_secs(9),
-            features: vec![KnownFeature { name: "f".into(), levels: 0..=2 }],
+            features: vec![KnownFeature { name: FEATURE.into(), levels: 0..=2 }],
             ..Options::default()
         };
         Controller::new(Image::default(), Arc::new(options), Arc::new(AnyConfig))
@@ -132,7 +135,7 @@ fn request() -> impl Strategy<Value = Request> {
             IncrementalAlterConfigs { resources: vec![(resource, vec![change])], validate_only: false }.into()
         }),
         1 => (0i16..3, any::<bool>()).prop_map(|(level, allow_downgrade)| {
-            let update = FeatureUpdate { name: "f".into(), level, allow_downgrade };
+            let update = FeatureUpdate { name: FEATURE.into(), level, allow_downgrade };
             UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() }.into()
         }),
     ]
