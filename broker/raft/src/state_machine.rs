@@ -93,13 +93,15 @@ impl StateMachine {
     }
 
     fn publish(&self, applied: &AppliedState) {
-        self.next.store(applied.next(), Ordering::Release);
         let image = Arc::new(applied.image.clone());
         // Both change under the channel's lock, so a reader of one never finds an older image in
         // the other.
         self.images.send_modify(|published| {
             self.latest.store(Arc::clone(&image));
             *published = image;
+            // Another thread that sees this count must find its entries in the image. The count
+            // must also precede the notification, because that wakes those who wait for it.
+            self.next.store(applied.next(), Ordering::Release);
         });
     }
 

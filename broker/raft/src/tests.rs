@@ -36,6 +36,31 @@ async fn an_acknowledged_topic_is_in_the_image_and_survives_a_power_cut() {
     assert_eq!(register(&host).await, epoch + 1);
 }
 
+/// Regression test: the count came before the image. A node that waited for the count then found
+/// an older image, or an empty one while it started.
+#[tokio::test(start_paused = true)]
+async fn another_thread_finds_each_applied_entry_in_the_image() {
+    const TOPICS: u64 = 200;
+    let host = start(&MemDisk::new()).await;
+    register(&host).await;
+    let before = host.applied();
+    let observed = Arc::clone(&host);
+    let observer = std::thread::spawn(move || {
+        loop {
+            // Each of these entries creates one topic.
+            let entries = observed.applied() - before;
+            let topics = observed.peek_image().topics().len() as u64;
+            if topics < entries || topics == TOPICS {
+                return topics;
+            }
+        }
+    });
+    for number in 0..TOPICS {
+        host.submit(create(&format!("t{number}"))).await.expect("a reply");
+    }
+    assert_eq!(observer.join().expect("it ends"), TOPICS, "the image was behind the count");
+}
+
 #[tokio::test(start_paused = true)]
 async fn concurrent_requests_are_all_answered_and_share_entries() {
     let disk = MemDisk::new();
