@@ -7,7 +7,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use sapwood_tests::peers::python_packages;
-use sapwood_tests::process::{Child, Sapwood, run_checked, sapwood_command, wait, workspace};
+use sapwood_tests::process::{
+    Child, Sapwood, run_checked, run_sapwood, sapwood_command, wait, workspace,
+};
+use serde_json::Value;
 
 const TOPIC: &str = "numbers";
 const GROUP: &str = "readers";
@@ -39,6 +42,21 @@ impl Readers {
         }
         Child::start(&name, &mut command, &self.dir.path().join(format!("{name}.log")))
             .expect("a reader")
+    }
+
+    /// Waits until the group is stable with three members. Between the two rounds of a cooperative
+    /// rebalance it is stable too, but some partitions have no owner.
+    fn await_stable(&self) {
+        let is_stable = || {
+            let output = run_sapwood(&self.bootstrap, &format!("group describe {GROUP} -o json"));
+            let groups: Value = serde_json::from_str(&output.ok()?).ok()?;
+            let group = &groups[0];
+            let partitions = group["partitions"].as_array()?;
+            let owned = partitions.iter().filter(|partition| !partition["member_id"].is_null());
+            (group["state"] == "Stable" && group["member_count"] == 3 && owned.count() == 6)
+                .then_some(())
+        };
+        wait::until("a stable group", LIMIT, is_stable).expect("in time");
     }
 
     /// The number of times that each number was read.
@@ -103,6 +121,8 @@ fn changes(assignor: &str) {
     await_more(&readers);
     for protocol in ["consumer", "classic"] {
         for reader in &mut running {
+            // As in Kafka, a member that leaves during a rebalance cannot commit any more.
+            readers.await_stable();
             reader.stop(STOP).expect("the reader exits");
             *reader = readers.start(protocol, assignor);
             await_more(&readers);

@@ -41,7 +41,9 @@ fn each_controller_describes_the_cluster_and_forwards_changes_to_the_active_one(
         "{bootstrap} remove-controller --controller-id 103 --controller-directory-id {directory}"
     );
     harness.kafkas(QUORUM, &line);
-    assert!(!voters(&harness, &bootstrap).contains("\"id\": 103"));
+    // If 103 was the active controller, this one answers from its own log until the election.
+    let is_gone = || (!voters(&harness, &bootstrap).contains("\"id\": 103")).then_some(());
+    wait::until("the removal to be known", LIMIT, is_gone).expect("in time");
 }
 
 /// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Our controllers lack
