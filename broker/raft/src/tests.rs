@@ -39,6 +39,7 @@ async fn an_acknowledged_topic_is_in_the_image_and_survives_a_power_cut() {
 /// Regression test: the count came before the image. A node that waited for the count then found
 /// an older image, or an empty one while it started.
 #[tokio::test(start_paused = true)]
+#[expect(clippy::disallowed_methods, reason = "only a real thread can see the state in between")]
 async fn another_thread_finds_each_applied_entry_in_the_image() {
     const TOPICS: u64 = 200;
     let host = start(&MemDisk::new()).await;
