@@ -17,7 +17,7 @@ fn check(mut input: &[u8]) -> Option<()> {
         payload = encode(&schema, &value).unwrap_or_default();
     }
 
-    // Changes of a valid encoding reach deeper than random bytes.
+    // Mutating a valid encoding covers more of the decoder than random bytes do.
     if payload.len() < input.len() {
         payload.resize(input.len(), 0);
     }

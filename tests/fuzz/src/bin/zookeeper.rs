@@ -47,7 +47,7 @@ fn open_session(store: &mut Store) -> SessionId {
 
 fn apply(store: &mut Store, command: Command) {
     let mut events = Vec::new();
-    // Most requests are refused, which is no fault.
+    // The store rejects most random requests, so errors are expected.
     let _ = store.apply(store.zxid(), Entry { id: 0, time_ms: 0, command }, &mut events);
     for event in events {
         event.encode();
