@@ -39,10 +39,10 @@ def main():
         whole_runs = [Trial(name, directory / name, cleanup) for name in given.brokers]
         for number in range(1, given.rounds + 1):
             run_round(suite, number, whole_runs, results)
-            # Write after every round, so that an interrupted run keeps its results.
-            if given.write:
-                report.write(given.suite, results.text(number))
-    print(f"\n{results.text(given.rounds)}")
+    text = results.text(given.rounds)
+    print(f"\n{text}")
+    if given.write:
+        report.append(suite.__doc__, text)
 
 
 def run_round(suite, number, whole_runs, results):
@@ -96,4 +96,4 @@ def add_options(parser, suite):
     option("--awake", action="store_true", help="keep the processors from sleeping, with loops of idle priority")
     mode = parser.add_mutually_exclusive_group().add_argument
     mode("--brief", action="store_true", help="only check that the suite works: one tiny round, whose figures mean nothing")
-    mode("--write", action="store_true", help="replace the suite's table in bench/RESULTS.md")
+    mode("--write", action="store_true", help="add the table to bench/results/SUITE.md")

@@ -1,5 +1,6 @@
 """The cost of accounting, `topic dump` and `topic load`, and the isolation of a tenant's syncs.
 
+The targets are half the load tester's rate for `topic dump` and `topic load`, and three times the quiet p99 for the tenant.
 `instructions` needs valgrind, and `dump` needs 15 GB of disk space.
 """
 

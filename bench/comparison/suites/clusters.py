@@ -1,6 +1,14 @@
 """C1 to C5, on three brokers: throughput, latency, failover, idle partitions, and a growing topic.
 
-C1 also runs C2. C3 restarts a broker after each failure, so its JVMs cannot be warm. It takes half an hour per round.
+    C1   records of 1 KB at full speed, with and without the sync
+    C2   200 records of 1 KB per second: the time until the acknowledgement; it runs as a part of C1
+    C3   a producer's longest wait after the leader is killed, stopped cleanly, or frozen ("silent")
+    C4   the cost of 3,000 idle partitions
+    C5   200 records of 1 KB per second to a topic that grows from one replica to three, at the default limit of 100 MiB/s
+
+Topics have three replicas and min.insync.replicas=2, and the producers use acks=all. C3 restarts a broker after each failure, so
+its JVMs cannot be warm. It takes half an hour per round. Its client gives up on a frozen broker after five seconds, whereas
+librdkafka's default is a minute.
 """
 
 import pathlib

@@ -1,5 +1,8 @@
 """Each broker with its defaults, on a disk that is limited like a default cloud volume.
 
+The disk allows 3,000 writes and 125 MiB a second. Sapwood syncs, and Kafka does not. With up to 1,000 partitions, the targets are
+1.5 times Kafka's p50, 3 times its p99, 1,500 writes a second, and 3 bytes written per byte.
+
 Requires root, and an hour per round. --only takes any case: a number of partitions and any of these words, joined by
 "+", such as 1000+xfs+three:
 

@@ -1,7 +1,7 @@
 """A tenant's p99 beside the hostile tenant of the tests, which attacks on 100 connections.
 
 The broker runs in a control group of 512 MB, so this needs root. The attacker has idle priority, so that the result
-shows the broker's work and not the attacker's.
+shows the broker's work and not the attacker's. The target is three times the quiet p99.
 """
 
 import subprocess

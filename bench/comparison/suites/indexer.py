@@ -1,6 +1,7 @@
 """`sapwood topic index` beside `sapwood topic consume`: processor time for each event, and memory through an outage.
 
-The indexer writes to a sink that only answers, and the consumer to /dev/null. Both read in a group.
+The indexer writes to a sink that only answers, and the consumer to /dev/null. Both read events of 500 bytes in a group. The
+targets are three times the consumer's processor time without gzip, and 100 MB.
 """
 
 import http.server

@@ -1,6 +1,10 @@
 """Log pipelines: a thousand topics, and a consumer that returns after an hour.
 
-`day` requires root, because it drops the page cache, and 25 GB of disk space.
+    topics   1,000 topics with one partition and one producer each; records of 1 KB, acks=all, with and without the sync
+    day      5,000 unsynced records/s of 1 KB, one per request: first alone ("quiet"), then while a consumer reads 18 GB from the disk
+
+The CPU time of the read includes that of the producer's requests. `day` requires root, because it drops the page cache, and
+25 GB of disk space.
 """
 
 import json

@@ -1,6 +1,7 @@
 """The console's search through 10 GB of log events: its rate, its memory, and its effect on a producer.
 
-It needs 11 GB of disk space. Only Sapwood has a console, so each figure is measured beside `sapwood bench consume`.
+It needs 11 GB of disk space. Only Sapwood has a console, so each figure is measured beside `sapwood bench consume`. The
+targets are half its rate, and 100 MB.
 """
 
 import concurrent.futures

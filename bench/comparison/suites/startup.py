@@ -1,5 +1,10 @@
 """W6 to W11: a new broker's start, idle connections, a large classic group, and the cost of idling.
 
+    W6    the time until the first Metadata response; and after kill -9, until 2,000 partitions of 5 KB have a leader
+    W7    9,000 idle connections
+    W8    500 members on 1,000 partitions; both brokers wait twice for 3 s for late members, and the session timeout is 10 s
+    W11   an idle broker, for a minute
+
 These parts measure a broker that has just started, so they have no warm-up.
 """
 

@@ -1,6 +1,17 @@
 """W1 to W5: the broker's CPU time, throughput and latency for fixed loads from librdkafka.
 
-All parts and rounds share one broker of each kind. W2 also runs W4.
+    W1   5 million records of 100 B, batched, acks=1
+    W2   600,000 records of 1 KB, batched, acks=all
+    W3   records of 100 B, one per request, with five requests in flight and with one
+    W4   a consumer reads the records of W2 from the page cache; it runs as a part of W2
+    W5   records of 1 KB, acks=all, one per request: the time until the acknowledgement, at 1,000 and at 5,000 records/s
+
+In W2 and in W5's synced rows, both brokers sync before they acknowledge: Sapwood by default, and Kafka with flush.messages=1.
+In W1, W3 and the unsynced rows, neither does: Kafka by default, and Sapwood with write.caching=true.
+
+The null broker only checks the CRC and writes to the page cache, so it shows the least that a request can cost. The target is a
+third of Kafka's CPU time in W1 and W2, and a quarter in W5 and in W3 with one request in flight. All parts and rounds share one
+broker of each kind.
 """
 
 import os

@@ -1,8 +1,16 @@
 """A fleet of log shippers: small and compressed batches from 1,000 connections, and scrapes of the metrics.
 
-Each figure is the broker's processor time, and most of Sapwood's have a floor beside them. bench/RESULTS.md defines the floors.
-A part such as `tls-16` sends batches of 16 events over TLS, with each codec in turn. `single` has one request in flight on one
-connection, and in `indexer`, `sapwood topic index` reads along.
+Each connection has one request in flight, and sends events of 545 bytes of JSON with acks=1 to a topic with 16 partitions. A part
+such as `tls-16` sends batches of 16 events over TLS, with each codec in turn. `single` has only one connection. In `indexer`, each
+host sends 16 events a second with zstd, and `sapwood topic index` reads along.
+
+Each figure is the broker's processor time. The target is 1.5 times the floor, for compressed batches and for `single`:
+
+    uncompressed, single   the null broker, which has no TLS
+    a codec                Sapwood's uncompressed row, plus the time of the codec alone on the same records
+    indexer                the same load without the indexer
+
+A compressed batch has fewer bytes to receive and to write, so a large one can cost less than its floor.
 """
 
 import functools

@@ -2,7 +2,8 @@
 
 Each part grows one dimension to three sizes, each four times the last, and runs its probes at each size. The exponent
 is the slope of log cost over log size: 0 for a constant cost, 1 for a linear one. A cost that vanishes in the idle cost
-shows as 0, and has no exponent.
+shows as 0, and has no exponent. The target is at most 0.25 for a single request or change, and at most 1.15 for work about
+everything: a start, a scrape, a list, or forming a group.
 
 CPU time is that of all brokers; for a request or a change, it is without their idle cost. Kafka is warm for requests,
 but not for changes and starts. Bytes are those of read and write calls, so they include some network traffic, and no
