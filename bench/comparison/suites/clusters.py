@@ -48,6 +48,10 @@ def c1(trial):
 def steady_latencies(cluster, topic, count):
     """Returns the sorted acknowledgement latencies in seconds, at 200 records per second."""
     shipper = Shipper(cluster, topic)
+    # The first record also waits for the connection, and for the followers to find a new partition.
+    shipper.send()
+    shipper.producer.flush(60)
+    shipper.acked.clear()
     for _ in range(count):
         shipper.send()
         shipper.wait(0.005)
