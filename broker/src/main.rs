@@ -124,7 +124,7 @@ fn main() -> ExitCode {
 /// Prevents the kernel from backing small allocations with huge pages of 2 MB.
 ///
 /// A broker's memory consists of small allocations in the heaps of many threads. An idle broker
-/// uses 29 MB with huge pages and 18 MB without (bench/RESULTS.md, W11), with the same CPU time
+/// uses 29 MB with huge pages and 18 MB without (`bench/compare startup`), with the same CPU time
 /// under load. The allocator is built not to ask for huge pages (`no_thp`), which suffices where
 /// the system leaves the choice to programs. This call is for systems that enable them for every
 /// process. It must run first, because it does not affect memory that is already in use.

@@ -1,7 +1,7 @@
 """The cost of transactions, the latency of a small one, and the cost of reading with read_committed.
 
 One producer writes to 10 partitions. Only the synced rows wait for the disk, and Kafka never does for its transaction log.
-Transactions of one record run back to back, and each is timed from begin to commit. Most of Kafka's time there is a pause of 20 ms
+Transactions of one record run back to back, and each is timed from begin to commit. Kafka's p99 there is mostly a pause of 20 ms
 for the markers of the previous transaction (add.partitions.to.txn.retry.backoff.ms).
 """
 
