@@ -18,6 +18,8 @@
 //!   purged one.
 //! - A new segment is started only when the previous one is completely durable, so only the last
 //!   one can be torn.
+//! - A segment gets its name only when its head frame is durable. A segment without a head is
+//!   therefore damaged or from a newer release, and is never replaced.
 //! - The last frame of the last segment is followed by zeros, so that no abandoned frame can be
 //!   mistaken for a new one.
 //! - The last segment keeps [`JournalOptions::headroom_bytes`] of preallocated space if the disk
@@ -324,10 +326,10 @@ impl Journal {
             create_segment(&self.disk, &self.dir, &self.options, self.next_sequence, &head);
         let mut next = match created {
             Ok(next) => next,
-            Err(error) if is_resource_exhausted(&error) => return Ok(()),
+            Err(WriteFileError::Write(error)) if is_resource_exhausted(&error) => return Ok(()),
             Err(error) => {
                 self.failed = true;
-                return Err(error);
+                return Err(error.into());
             }
         };
         next.segment.last_index = self.active.segment.last_index;
@@ -353,31 +355,45 @@ fn put(record: &JournalRecord, sequence: u64, synced: u64, out: &mut Vec<u8>) {
 }
 
 /// Creates the segment whose first frame has this number. The segment and its name are durable when
-/// this returns.
+/// this returns. After [`WriteFileError::Write`], the segment does not exist.
 fn create_segment(
     disk: &AnyDisk,
     dir: &Path,
     options: &JournalOptions,
     sequence: u64,
     head: &JournalRecord,
-) -> io::Result<ActiveSegment<AnyFile>> {
-    let path = dir.join(segment_name(sequence));
-    let file = disk.open(&path, OpenMode::CreateNew)?;
-    let allocated = options.headroom_bytes.next_multiple_of(options.step_bytes);
-    if let Err(error) = file.allocate(allocated) {
-        disk.remove_file(&path)?;
-        return Err(error);
-    }
+) -> Result<ActiveSegment<AnyFile>, WriteFileError> {
     let mut bytes = Vec::new();
     put(head, sequence, sequence, &mut bytes);
-    file.write_at(&[IoSlice::new(&bytes)], 0)?;
-    file.sync()?;
-    disk.sync_dir(dir)?;
+    let allocated = options.headroom_bytes.next_multiple_of(options.step_bytes);
+
+    // Open the directory first. Once the segment has its name, the previous one cannot continue, so
+    // the remaining step must not need a descriptor.
+    let sync_dir = disk.open_dir(dir).map_err(WriteFileError::Write)?;
+    let unfinished = dir.join(UNFINISHED);
+    let file = disk.open(&unfinished, OpenMode::Create).map_err(WriteFileError::Write)?;
+    let written = file
+        .set_len(0)
+        .and_then(|()| file.allocate(allocated))
+        .and_then(|()| file.write_at(&[IoSlice::new(&bytes)], 0));
+    if let Err(error) = written {
+        // The disk may be full, so free the space. If that fails, the next attempt reuses the file.
+        let _ = disk.remove_file(&unfinished);
+        return Err(WriteFileError::Write(error));
+    }
+    file.sync().map_err(WriteFileError::Sync)?;
+
+    let path = dir.join(segment_name(sequence));
+    disk.rename(&unfinished, &path).map_err(WriteFileError::Write)?;
+    sync_dir().map_err(WriteFileError::Sync)?;
     let segment = Segment { path, last_index: None };
     Ok(ActiveSegment { segment, file, end: bytes.len() as u64, allocated })
 }
 
 const SUFFIX: &str = ".journal";
+
+/// The name of a new segment until its head frame is durable.
+const UNFINISHED: &str = "journal.tmp";
 
 fn segment_name(sequence: u64) -> String {
     format!("{sequence:020}{SUFFIX}")

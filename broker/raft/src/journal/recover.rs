@@ -72,7 +72,6 @@ impl Journal {
         options: JournalOptions,
     ) -> Result<(Self, Contents), OpenError> {
         let mut segments = read_segments(&disk, dir)?;
-        remove_unused_segment(&disk, &mut segments)?;
         let mut replay = Replay::default();
         let mut full = Vec::new();
         let last = segments.pop();
@@ -91,7 +90,8 @@ impl Journal {
                 let head = JournalRecord::Head { last: None, vote: None };
                 // The head record of a new journal is frame 0.
                 replay.next_sequence = 1;
-                create_segment(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
+                let created = create_segment(&disk, dir, &options, 0, &head);
+                created.map_err(io::Error::from).map_err(io_error(dir))?
             }
         };
         // The last process may have ended between the creation of a segment and the sync of its
@@ -234,18 +234,6 @@ fn read_segments(disk: &AnyDisk, dir: &Path) -> Result<Vec<SegmentFile>, OpenErr
     }
     segments.sort_by_key(|segment| segment.sequence);
     Ok(segments)
-}
-
-/// Removes a last segment without frames, whose creation was interrupted by a power failure.
-fn remove_unused_segment(disk: &AnyDisk, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
-    let Some(last) = segments.last() else { return Ok(()) };
-    // Records are written only after the head is durable, so none was acknowledged.
-    let has_frames = Frame::find_all(&last.bytes).next().is_some();
-    if !has_frames {
-        disk.remove_file(&last.path).map_err(io_error(&last.path))?;
-        segments.pop();
-    }
-    Ok(())
 }
 
 /// Continues with the last segment: zeroes a torn write, and syncs everything that was read.

@@ -3,7 +3,7 @@
 use openraft::EntryPayload;
 use proptest::prelude::*;
 use storage::dir::DirectoryId;
-use storage::disk::{Fault, MemDisk};
+use storage::disk::{Fault, MemDisk, read_file};
 
 use super::*;
 use crate::types::{self, Batch};
@@ -141,6 +141,61 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
     assert!(reason.contains("00000000000000000000.journal: a metadata log record has version 1"));
     let reason = open_error(b"SWJ2");
     assert!(reason.contains("journal has format version 2"), "{reason}");
+}
+
+/// Returns the names and contents of the journal's files.
+fn files(disk: &MemDisk) -> BTreeMap<String, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for entry in disk.list(Path::new(DIR)).expect("the directory exists") {
+        let path = Path::new(DIR).join(&entry.name);
+        let bytes = read_file(&disk.any(), &path).expect("the file exists");
+        files.insert(entry.name, bytes);
+    }
+    files
+}
+
+#[test]
+fn a_last_segment_without_readable_frames_is_an_error_and_is_kept() {
+    let contents: [(&[u8], &str); 4] = [
+        (b"", "is damaged at byte 0"),
+        (&[0; 1_024], "is damaged at byte 0"),
+        (&[0xa5; 1_024], "is damaged at byte 0"),
+        (b"SWJ2 and a frame of a later release", "has format version 2"),
+    ];
+    // The journal has one segment, or several.
+    for entries in [1, 20] {
+        for (content, expected) in contents {
+            let disk = MemDisk::new();
+            let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
+            for index in 0..entries {
+                write(&mut journal, &[entry(index, 300)]);
+            }
+            write_file(&disk.any(), &journal.active.segment.path, content).expect("the disk works");
+            let before = files(&disk);
+
+            let reason = open(&disk).map(drop).expect_err("confirmed records are unreadable");
+            assert!(reason.to_string().contains(expected), "{reason}");
+            assert!(files(&disk) == before, "the files have changed: {reason}");
+        }
+    }
+}
+
+#[test]
+fn a_roll_that_lacks_space_or_descriptors_leaves_a_readable_journal() {
+    for fault in [Fault::Allocate, Fault::Name, Fault::Open] {
+        // The fault hits each step of a roll in turn.
+        for nth in 1..=4 {
+            let disk = MemDisk::new();
+            let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
+            journal.reserve(10_000);
+            disk.inject(fault, nth);
+            for index in 0..40 {
+                write(&mut journal, &[entry(index, 300)]);
+            }
+            let (_, contents) = open(&disk).unwrap_or_else(|error| panic!("{fault:?}: {error}"));
+            assert_eq!(contents.entries.len(), 40);
+        }
+    }
 }
 
 #[test]
