@@ -20,7 +20,7 @@ use storage::dir::OpenError;
 use storage::disk::{AnyDisk, Disk, read_file, write_file};
 use uuid::Uuid;
 
-/// The file in the metadata dir that stores the bootstrap metadata until the first start.
+/// The file in the metadata dir that stores the bootstrap metadata.
 const FILE_NAME: &str = "sapwood-bootstrap-metadata";
 
 /// The version of that file's format. Version 0 has no feature levels.

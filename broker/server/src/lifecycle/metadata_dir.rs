@@ -59,7 +59,9 @@ impl MetadataDir {
         let adopted = Adopted::read(disk, &path).map_err(unreadable)?.map(Arc::new);
         let has_log = raft::has_log(disk, &path) || adopted.is_some();
         let initial = if has_log { None } else { initial_controllers(disk, &path)? };
-        let bootstrap = if has_log {
+        // A log does not prove that the cluster exists: the node may have stopped while it waited
+        // for the others. An existing cluster ignores the bootstrap metadata.
+        let bootstrap = if adopted.is_some() {
             BootstrapMetadata::default()
         } else {
             BootstrapMetadata::read(disk, &path)?

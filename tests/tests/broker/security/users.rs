@@ -2,8 +2,9 @@
 
 use sapwood_tests::fixtures::listeners::MODULE;
 use sapwood_tests::fixtures::logins::{add_logins, login, with};
-use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command};
+use sapwood_tests::process::{CmdOutput, NewCluster, Sapwood, sapwood_command, wait};
 use std::os::unix::process::CommandExt;
+use std::time::Duration;
 
 #[test]
 fn a_cluster_has_the_users_that_it_was_formatted_with() {
@@ -30,6 +31,27 @@ fn a_cluster_has_the_users_that_it_was_formatted_with() {
     assert_eq!(deleted.expect("sapwood runs").code, Some(0));
     broker.restart().expect("the broker restarts");
     assert_eq!(with(&ada, &["topic", "list"]).code, Some(4), "a deleted user must be rejected");
+}
+
+#[test]
+fn a_cluster_has_its_initial_users_although_its_nodes_restarted_before_it_formed() {
+    let cluster = NewCluster::of(2, |_, properties| {
+        properties.set("initial.scram.users", "ScramLoginModule required user_ada='hers';");
+    });
+    let cluster = cluster.expect("a configuration");
+    for node in &cluster.nodes {
+        let command = sapwood_command().expect("the binary");
+        let mut alone = Sapwood::launch(node, command).expect("a node");
+        let is_waiting = || alone.output().contains("waiting for all controllers").then_some(());
+        wait::until("the node to wait for the other", Duration::from_secs(60), is_waiting)
+            .expect("in time");
+        alone.kill();
+    }
+
+    let cluster = cluster.start().expect("a cluster");
+    let users = CmdOutput::by_sapwood(&["-b", &cluster.bootstrap(), "user", "list"]);
+    let users = users.expect("sapwood runs");
+    assert!(users.out.contains("ada"), "{users:?}");
 }
 
 #[test]
