@@ -72,8 +72,9 @@ pub enum RestoreError {
     NotEmpty(PathBuf),
     /// An earlier restore has finished, but the node has not joined a cluster.
     #[error(
-        "{} has already been restored from another backup, or with other options. Nothing was changed. Start the node to use that \
-         restore, or empty all its directories and run the command again",
+        "{} has already been restored from another backup, or with another cluster id or \
+         other options. Without --cluster-id, each run chooses a new id. Nothing was changed. Start \
+         the node to use that restore, or empty all its directories and run the command again",
         .0.display()
     )]
     OtherRestore(PathBuf),
