@@ -17,13 +17,15 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** Short-lived clients with Java's defaults. It has the arguments of {@code short_lived.py}. */
 public final class ShortLived {
     private static final int PARTITIONS = 100;
+    /** The pause after the start of a job. {@code short_lived.py} gives the reason. */
+    private static final long JOB_INTERVAL_MS = 40;
     private static String bootstrap;
 
     private interface Task {
         void run(String name) throws Exception;
     }
 
-    public static void main(String[] arguments) {
+    public static void main(String[] arguments) throws InterruptedException {
         bootstrap = arguments[0];
         List<Task> tasks = List.of(ShortLived::job, ShortLived::group, ShortLived::transaction, ShortLived::reader);
         ExecutorService pool = Executors.newFixedThreadPool(8);
@@ -36,6 +38,9 @@ public final class ShortLived {
                     task.run(name);
                     return null;
                 }));
+                if (kind == 0) {
+                    Thread.sleep(JOB_INTERVAL_MS);
+                }
             }
         }
         try {

@@ -8,12 +8,16 @@ to `transactions` with a new id, and a reader reads the one record of `huge`.
 
 import os
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 PARTITIONS = 100
 TIMEOUT_SECONDS = 120
+# The broker evicts a producer id only after five real seconds. Without a pause, the number of ids
+# that it must keep would depend on the speed of the machine.
+JOB_INTERVAL_SECONDS = 0.04
 BOOTSTRAP, PREFIX = sys.argv[1:3]
 
 
@@ -69,5 +73,7 @@ with ThreadPoolExecutor(16) as pool:
     for task, count in zip([job, group, transaction, reader], sys.argv[3:]):
         for number in range(int(count)):
             results.append(pool.submit(task, f"{PREFIX}-{task.__name__}-{number}"))
+            if task is job:
+                time.sleep(JOB_INTERVAL_SECONDS)
     for result in results:
         result.result()

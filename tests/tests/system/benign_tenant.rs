@@ -1,7 +1,8 @@
 //! A benign tenant without logins, on a broker with 512 MB. It leaves the state of a week behind,
 //! and is never refused or disconnected.
 //!
-//! Time is compressed, so nothing expires. That keeps more than a real week would.
+//! Time is compressed, so nothing expires. That keeps more than a real week would. Only the jobs
+//! are paced, because their producer ids cannot be evicted at once.
 
 use std::net::SocketAddr;
 use std::thread;
