@@ -70,6 +70,14 @@ impl Default for JournalOptions {
     }
 }
 
+impl JournalOptions {
+    /// Returns the length of a new segment. Recovery refuses a shorter one, so a later release must
+    /// keep accepting this length.
+    fn new_segment_bytes(&self) -> u64 {
+        self.headroom_bytes.next_multiple_of(self.step_bytes)
+    }
+}
+
 /// The state that results from the records of a journal.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Contents {
@@ -365,7 +373,7 @@ fn create_segment(
 ) -> Result<ActiveSegment<AnyFile>, WriteFileError> {
     let mut bytes = Vec::new();
     put(head, sequence, sequence, &mut bytes);
-    let allocated = options.headroom_bytes.next_multiple_of(options.step_bytes);
+    let allocated = options.new_segment_bytes();
 
     // Open the directory first. Once the segment has its name, the previous one cannot continue, so
     // the remaining step must not need a descriptor.

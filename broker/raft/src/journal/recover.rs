@@ -83,6 +83,7 @@ impl Journal {
         let active = match last {
             Some(last) => {
                 let end = replay.read(&last)?;
+                last.check_length(&options)?;
                 last.check_torn(end, replay.next_sequence)?;
                 reopen(&disk, last, end, replay.last_index)?
             }
@@ -130,6 +131,15 @@ impl SegmentFile {
         } else {
             Err(self.damaged(end, "unreadable frame before the last segment"))
         }
+    }
+
+    /// Checks that the last segment has at least the length with which it was created. No crash
+    /// shortens it, but an interrupted copy does, and its end would pass for a torn write.
+    fn check_length(&self, options: &JournalOptions) -> Result<(), OpenError> {
+        if (self.bytes.len() as u64) < options.new_segment_bytes() {
+            return Err(self.damaged(self.bytes.len(), "the file was truncated"));
+        }
+        Ok(())
     }
 
     /// Checks that the unreadable data from position `end` of the last segment on was never

@@ -181,6 +181,17 @@ fn a_last_segment_without_readable_frames_is_an_error_and_is_kept() {
 }
 
 #[test]
+fn a_truncated_segment_is_an_error() {
+    let disk = MemDisk::new();
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
+    write(&mut journal, &[entry(0, 100), entry(1, 100)]);
+    for len in (0..journal.active.end).rev() {
+        journal.active.file.set_len(len).expect("the disk works");
+        assert!(matches!(open(&disk), Err(OpenError::Damaged { .. })), "{len} bytes are left");
+    }
+}
+
+#[test]
 fn a_roll_that_lacks_space_or_descriptors_leaves_a_readable_journal() {
     for fault in [Fault::Allocate, Fault::Name, Fault::Open] {
         // The fault hits each step of a roll in turn.
