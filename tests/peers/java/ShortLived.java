@@ -96,6 +96,9 @@ public final class ShortLived {
             producer.initTransactions();
             producer.beginTransaction();
             producer.send(new ProducerRecord<>("transactions", "done"));
+            // The client checks for unsent batches before it locks its queue of requests. Without a flush, the commit
+            // can therefore overtake the only record, and a broker refuses to commit a transaction that has not begun.
+            producer.flush();
             producer.commitTransaction();
         }
     }
