@@ -185,6 +185,12 @@ fn a_kcat_group_loses_no_record_in_a_rebalance() {
         (count(&[&two]) > 0).then_some(())
     })
     .expect("the partitions are shared");
+    // A kcat that is stopped commits the record that it has just received, but does not print it.
+    let written = kcat.read("grouped").len();
+    wait::until("the members to catch up", LIMIT, || {
+        (count(&[&one, &two]) >= written).then_some(())
+    })
+    .expect("no line is lost when a member joins");
     one.stop(LIMIT).expect("kcat leaves the group");
     let before = count(&[&two]);
     kcat.produce("grouped", &second, &[]);
