@@ -56,7 +56,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let (groups, facts) = tokio::join!(
+    let (lag, facts) = tokio::join!(
         broker.coordinators().groups_with_lag(RESPONSE_WAIT),
         facts_to_report(console, broker)
     );
@@ -68,6 +68,8 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     // This looks at every partition and at the file systems, which could block a thread that serves
     // clients.
     let write = move || {
+        // Move the whole sample, and not only its groups, so that the next one waits for this page.
+        let lag = lag;
         let image = broker.image();
         let config = broker.config();
         let partitions_max = config.telemetry.metrics_partitions_max;
@@ -84,7 +86,7 @@ pub(crate) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
             observe::broker(&broker, &image, page);
             partitions.write(page);
             link::metrics::observe(broker.links(), page);
-            group_metrics::write(&groups, offsets_max, page);
+            group_metrics::write(&lag.groups, offsets_max, page);
             quotas(&broker, page);
             if let Some(facts) = &facts {
                 problems(facts, page);

@@ -169,7 +169,8 @@ impl ConsoleHandler for Observer {
                 PeerQuery::Lag => {
                     let broker = Arc::clone(broker);
                     let measure = move || async move {
-                        Some(lag::report(broker.coordinators().groups_with_lag(EXTENTS_WAIT).await))
+                        let sample = broker.coordinators().groups_with_lag(EXTENTS_WAIT).await;
+                        Some(lag::report(sample.groups))
                     };
                     encode(&self.lag.get(MEASURE_WAIT, measure).await?)
                 }

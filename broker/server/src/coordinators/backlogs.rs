@@ -11,6 +11,7 @@ use engine::machine::Now;
 use futures::future::BoxFuture;
 use protocol::extension::{Backlog, LagTrend};
 use protocol::ids::TopicName;
+use tokio::sync::OwnedMutexGuard;
 
 use super::Coordinators;
 use super::positions::{self, Group};
@@ -27,15 +28,31 @@ const SHORT_LIVED_MS: i64 = 45_000;
 /// The time for which a group counts as active after it was seen to have members, or to commit.
 const ACTIVE_MS: i64 = 600_000;
 
+/// The result of [`Coordinators::groups_with_lag`]. Drop it soon: the next call may wait for that.
+#[derive(Debug)]
+pub struct LagSample {
+    /// The groups, sorted by name.
+    pub groups: Vec<Group>,
+    _guard: Option<OwnedMutexGuard<()>>,
+}
+
 impl Coordinators {
     /// Returns the groups that this broker coordinates, with their lag in each partition whose
     /// leader responds within `wait`. Each call is a sample for the trend of the groups, and
     /// reports the records that they have lost since the last one.
-    pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, Vec<Group>> {
+    ///
+    /// The result takes twice the memory of the groups' offsets, and no tenant is charged for it.
+    /// If that may be much, the call therefore waits until the previous result is dropped.
+    pub fn groups_with_lag(self: &Arc<Self>, wait: Duration) -> BoxFuture<'_, LagSample> {
         Box::pin(async move {
+            // Small samples do not queue, because each may wait for a leader that does not respond.
+            let mut guard = None;
+            if self.node.stored_state.is_large() {
+                guard = Some(Arc::clone(&self.large_lag_sample).lock_owned().await);
+            }
             let mut groups = positions::describe(self, self.list_sampled_groups().await).await;
             self.add_lag(&mut groups, wait).await;
-            groups
+            LagSample { groups, _guard: guard }
         })
     }
 
@@ -65,8 +82,8 @@ impl Coordinators {
     pub(crate) async fn measure_backlogs(self: &Arc<Self>) -> Vec<Backlog> {
         let coordinators = Arc::clone(self);
         let measure = || async move {
-            let groups = coordinators.groups_with_lag(LEADERS_WAIT).await;
-            Some(groups.into_iter().flat_map(|group| group.backlogs).collect())
+            let sample = coordinators.groups_with_lag(LEADERS_WAIT).await;
+            Some(sample.groups.into_iter().flat_map(|group| group.backlogs).collect())
         };
         let measured = self.measured_backlogs.get(2 * LEADERS_WAIT, measure).await;
         measured.map(Arc::unwrap_or_clone).unwrap_or_default()

@@ -36,6 +36,7 @@ use protocol::extension::Backlog;
 use protocol::ids::{PartitionIndex, TopicName};
 
 use self::backlogs::Backlogs;
+pub use self::backlogs::LagSample;
 use self::commit_hold::CommitGate;
 use self::commit_waits::CommitWaits;
 use self::config_shares::ConfigShares;
@@ -67,6 +68,8 @@ pub struct Coordinators {
     pub(crate) pattern_searches: WorkQueue,
     backlogs: Mutex<Backlogs>,
     measured_backlogs: Cached<Vec<Backlog>>,
+    /// Locked while a large [`LagSample`] exists.
+    large_lag_sample: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Coordinators {
@@ -109,6 +112,7 @@ impl Coordinators {
             pattern_searches,
             backlogs: Mutex::default(),
             measured_backlogs: Cached::default(),
+            large_lag_sample: Arc::default(),
         }
     }
 

@@ -27,6 +27,8 @@ const MARGIN_DIVISOR: usize = 32;
 const SMALL_TENANT_DIVISOR: usize = 100;
 /// The reserve beyond the budget that only small tenants may use, as a fraction of the budget.
 const SMALL_TENANT_RESERVE_DIVISOR: usize = 16;
+/// The state of all tenants counts as large beyond this fraction of the budget.
+const LARGE_DIVISOR: usize = 16;
 /// The share of its limit from which a tenant loses idle producer ids, in percent.
 const EVICTION_PERCENT: usize = 80;
 /// The share from which the operator is warned. Eviction keeps producer ids below it.
@@ -102,6 +104,11 @@ impl StoredState {
     /// Returns the bytes of all tenants, and of inherited state.
     pub(crate) fn total(&self) -> usize {
         self.memory_pools.stored()
+    }
+
+    /// Returns whether the state is so large that only one copy of it should exist at a time.
+    pub(crate) fn is_large(&self) -> bool {
+        self.total() > self.budget() / LARGE_DIVISOR
     }
 
     /// Returns the tenants that are about to be refused, the largest first.
