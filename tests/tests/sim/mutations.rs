@@ -64,7 +64,7 @@ fn test_of(by: By) -> &'static str {
         By::Broker => "one_broker",
         By::Cluster => "clusters",
         By::Replicas => "replicas",
-        By::Journal => "a_journal",
+        By::Journal => "a_journal_loses",
         By::Copies => "mixed_copies",
         By::Careless => "a_careless",
         By::Budgets => "budgets_bound",
