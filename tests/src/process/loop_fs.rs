@@ -1,6 +1,6 @@
 //! A small file system in a loop-mounted file, which a test can fill, or subject to a power cut.
 
-use super::run_checked;
+use super::{run_checked, wait};
 use anyhow::{Context, Result, bail};
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
@@ -53,7 +53,13 @@ impl LoopFs {
 
     /// Restores the power: mounts the image again, and ext4 replays its journal.
     pub fn power_on(&mut self) -> Result<()> {
-        self.unmount()?;
+        // The descriptor that cut the power may still be open: a process that another test is
+        // starting has a copy of it until its exec.
+        let retried =
+            wait::until_slowly("the file system to be unused", LIMIT, || self.unmount().ok());
+        if retried.is_err() {
+            self.unmount()?;
+        }
         // A mount namespace of another test may still hold the dead file system, which would then
         // be mounted again. This detaches it.
         fs::remove_dir(self.path()).and_then(|()| fs::create_dir(self.path()))?;
