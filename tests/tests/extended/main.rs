@@ -6,6 +6,7 @@ mod advice;
 mod bench_assessment;
 mod bench_faults;
 mod cluster;
+mod compaction;
 mod console;
 mod crash;
 mod dumps;

@@ -158,7 +158,8 @@ section! {
     /// The pause before the next check when there is nothing to compact, in milliseconds.
     cleaner_backoff: Ms<i64> = "log.cleaner.backoff.ms", "15000", at_least(0), CLUSTER_WIDE;
     /// The total memory for the key maps of compaction, in bytes. Each key takes 24 bytes. Keys
-    /// that do not fit are left for the next pass.
+    /// that do not fit are left for the next pass. The maps never take more than an eighth of
+    /// `client.memory.max.bytes`.
     cleaner_dedupe_buffer_size: Count<i64> = "log.cleaner.dedupe.buffer.size", "134217728", at_least(0), CLUSTER_WIDE;
     /// The maximum total rate at which compaction reads and writes, in bytes per second.
     cleaner_io_max_bytes_per_second: f64 = "log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308", Check::Any, CLUSTER_WIDE;

@@ -455,11 +455,14 @@ impl Cleaner<'_> {
         let log = &self.partitions.config().log;
         let memory_bytes = self.partitions.node.platform.memory_bytes;
         let budget = self.partitions.config().network.client_memory(memory_bytes);
+        // A map is sized by the number of records, so a large log always gets all of it. Kafka's
+        // default would be a quarter of a container with 512 MB.
+        let all_maps_bytes = log.cleaner_dedupe_buffer_size.min(budget / 8);
         CompactionLimits {
             delete_retention_ms: config.delete_retention_ms,
             keeps_expired_from: *keeps_expired_from,
             segment_bytes: config.segment_bytes as u64,
-            map_bytes_max: (log.cleaner_dedupe_buffer_size / log.cleaner_threads.max(1)).max(4096),
+            map_bytes_max: (all_maps_bytes / log.cleaner_threads.max(1)).max(4096),
             decompressed_bytes_max: DecompressionLimits::new(budget).held_len_max(),
         }
     }
