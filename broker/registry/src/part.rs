@@ -11,13 +11,23 @@ use crate::record::Entry;
 /// The header with the principal to which a record is charged.
 const OWNER: &str = "sapwood.owner";
 
+/// The facts about the log's leader on which new ids depend. See [`SchemaLogPart`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Leadership {
+    pub(crate) epoch: i32,
+    /// Changes whenever acknowledged records may have been lost.
+    pub(crate) losses: i64,
+    /// Grows whenever a former leader may have kept a record that was never acknowledged.
+    pub(crate) elections: i32,
+}
+
 /// A decoded [`SchemaLogPart`].
 #[derive(Debug, Default)]
 pub(crate) struct DecodedPart {
     pub(crate) restarts: bool,
     pub(crate) next: SchemaCursor,
     pub(crate) is_complete: bool,
-    pub(crate) losses: i64,
+    pub(crate) leadership: Leadership,
     pub(crate) records: Vec<Parsed>,
     /// The last offset with a damaged batch, or with a record without a key.
     pub(crate) unreadable: Option<i64>,
@@ -28,8 +38,9 @@ pub(crate) struct DecodedPart {
 impl DecodedPart {
     /// Decodes the leader's response to a read after a cursor.
     pub(crate) fn decode(after: SchemaCursor, read: &SchemaLogPart) -> Self {
-        let SchemaLogPart { restarts, next, is_complete, losses, .. } = *read;
-        let mut part = Self { restarts, next, is_complete, losses, ..Self::default() };
+        let SchemaLogPart { restarts, next, is_complete, losses, elections, .. } = *read;
+        let leadership = Leadership { epoch: read.leader_epoch, losses, elections };
+        let mut part = Self { restarts, next, is_complete, leadership, ..Self::default() };
         let from = if restarts { 0 } else { after.offset };
         let last = next.offset - 1;
         let mut rest = read.batches.clone();

@@ -13,7 +13,7 @@ use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
 use crate::catalog::Catalog;
-use crate::part::DecodedPart;
+use crate::part::{DecodedPart, Leadership};
 
 /// The age of a copy at which a lookup by id starts a pull, for which it does not wait.
 const REFRESH_AGE: Duration = Duration::from_secs(1);
@@ -25,8 +25,7 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Snapshot {
     pub(crate) catalog: Catalog,
     pub(crate) cursor: SchemaCursor,
-    /// See [`protocol::extension::SchemaLogPart::losses`].
-    pub(crate) losses: i64,
+    pub(crate) leadership: Leadership,
 }
 
 /// This broker's copy of the catalog.
@@ -148,6 +147,6 @@ impl Snapshot {
         if let Some(offset) = part.unreadable {
             self.catalog.record_unreadable(offset);
         }
-        Self { catalog: self.catalog, cursor: part.next, losses: part.losses }
+        Self { catalog: self.catalog, cursor: part.next, leadership: part.leadership }
     }
 }

@@ -20,7 +20,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use protocol::acl::Operation;
-use protocol::extension::{CallRegistry, RegistryReply};
+use protocol::extension::{AppendSchemaLog, CallRegistry, RegistryReply};
 use protocol::ids::TopicName;
 use server::Broker;
 use server::api::RegistryHandler;
@@ -234,14 +234,16 @@ impl SchemaRegistry {
         while Instant::now() < deadline {
             let shared_job = Arc::clone(job);
             let snapshot = self.replica.pull(broker).await?;
-            let cursor = snapshot.cursor;
+            let after = snapshot.cursor;
+            let leader_epoch = snapshot.leadership.epoch;
             let answered = broker.blocking(move |_| shared_job.answer(&snapshot, true)).await;
             let Answer { reply, entries } = answered.unwrap_or(Err(Unchecked))?;
             if entries.is_empty() {
                 return Ok(reply);
             }
             job.caller_permissions.audit();
-            match broker.schema_log().append(cursor, batch_of(&entries, broker.wall_time())).await {
+            let batch = batch_of(&entries, broker.wall_time());
+            match broker.schema_log().append(AppendSchemaLog { after, leader_epoch, batch }).await {
                 Ok(true) => {
                     if job.request.is_deletion() {
                         // Lookups by id do not ask the leader, and would still find the schema.
@@ -303,7 +305,7 @@ impl Job {
             catalog: &snapshot.catalog,
             caller_permissions: &self.caller_permissions,
             owner: self.owner.as_ref(),
-            losses: snapshot.losses,
+            leadership: snapshot.leadership,
             bytes_max: config.schemas.max_bytes,
             bytes_per_owner_max: config.schemas.max_bytes_per_user,
             cluster_id: self.broker.cluster_id(),

@@ -63,14 +63,21 @@ messages! {
         /// A number that grows whenever acknowledged records may have been lost: by an unclean
         /// election, or by a restore.
         losses: i64,
+        /// A number that grows with each election, after which a former leader may still have a
+        /// record that was never acknowledged. It is 0 if the log has only one replica.
+        elections: i32,
+        /// The epoch of the leader that has responded.
+        leader_epoch: i32,
     }
 
-    /// Appends records to `_schemas`, if it still ends at a cursor. The response says whether it
-    /// did, once they are acknowledged.
+    /// Appends records to `_schemas`, if it still ends at a cursor and has the same leader epoch.
+    /// The response says whether it did, once they are acknowledged.
     #[derive(Debug, Default)]
     AppendSchemaLog {
         /// The end of the records on which the sender has based its decision.
         after: SchemaCursor,
+        /// The leader epoch in which the sender has read them. New ids depend on it.
+        leader_epoch: i32,
         /// One record batch.
         batch: Bytes,
     }

@@ -103,7 +103,7 @@ const SCHEMAS: &[(ApiKey, &[Field])] = &[
         &[field("method", STRING), field("target", STRING), field("body", Kind::Bytes)],
     ),
     (ApiKey::ReadSchemaLog, &[AFTER]),
-    (ApiKey::AppendSchemaLog, &[AFTER, field("batch", Kind::Bytes)]),
+    (ApiKey::AppendSchemaLog, &[AFTER, field("leader_epoch", INT32), field("batch", Kind::Bytes)]),
     (ApiKey::HintBacklogs, &[field("groups", array(INT64))]),
 ];
 

@@ -34,6 +34,7 @@ pub(crate) use self::checks::{Checks, Unchecked};
 pub(crate) use self::reply::error_reply;
 pub(crate) use self::request::Request;
 use crate::catalog::Catalog;
+use crate::part::Leadership;
 use crate::record::Entry;
 
 /// The permissions of the caller. A resource is the name of a topic, or `None` for the cluster.
@@ -73,8 +74,7 @@ pub(crate) struct Context<'a> {
     pub(crate) caller_permissions: &'a dyn CallerPermissions,
     /// The principal to which new records are charged, if it has a limit.
     pub(crate) owner: Option<&'a Arc<str>>,
-    /// A number that changes whenever acknowledged records may have been lost.
-    pub(crate) losses: i64,
+    pub(crate) leadership: Leadership,
     pub(crate) bytes_max: usize,
     pub(crate) bytes_per_owner_max: usize,
     pub(crate) cluster_id: &'a str,

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::key::unless_global;
 use super::placeholder::Placeholder;
 use super::{Catalog, Config, Mode, Slot, Version, subject, to_json};
+use crate::part::Leadership;
 use crate::record::Entry;
 
 /// The number of ids that a context skips if records with ids may have been lost.
@@ -51,9 +52,16 @@ impl Draft {
         draft
     }
 
-    /// Returns an id that the context has never had, unless none is left. `losses` is the
-    /// number of times that the log may have lost acknowledged records.
-    pub(crate) fn new_id(&mut self, context: &str, losses: i64) -> Option<i32> {
+    /// Returns an id that the context has never had, in the log of any replica. Returns `None` if
+    /// no id is left.
+    pub(crate) fn new_id(&mut self, context: &str, leadership: Leadership) -> Option<i32> {
+        self.skip_for_losses(context, leadership.losses);
+        self.skip_for_elections(context, leadership.elections);
+        self.catalog.greatest_id(context).checked_add(1)
+    }
+
+    /// Skips the ids that acknowledged records may have had, if any were lost since the last skip.
+    fn skip_for_losses(&mut self, context: &str, losses: i64) {
         let accepted = self.catalog.placeholder("").accepted;
         let old = self.catalog.placeholder(context);
         if (old.losses, old.accepted) != (losses, accepted) {
@@ -62,7 +70,22 @@ impl Draft {
             let ids = SKIPPED_IDS * i32::try_from(new_losses).expect("the maximum fits");
             self.skip_lost(context, ids, Placeholder { losses, accepted, ..old });
         }
-        self.catalog.greatest_id(context).checked_add(1)
+    }
+
+    /// Skips one id for each election since the last skip.
+    ///
+    /// A former leader may have appended a schema that no other replica has. An unclean election
+    /// can bring that record back, so its id must not belong to another schema by then. Each leader
+    /// leaves at most one such record, because a change is decided only on acknowledged records,
+    /// and is appended only directly after them.
+    fn skip_for_elections(&mut self, context: &str, elections: i32) {
+        let old = self.catalog.placeholder(context);
+        // The count begins again if the log was copied from another cluster.
+        let has_restarted = elections < old.elections;
+        let ids = if has_restarted { elections } else { elections.saturating_sub(old.elections) };
+        if ids > 0 {
+            self.skip(context, ids, Placeholder { elections, ..old });
+        }
     }
 
     /// Accepts the loss of the unreadable records. The other contexts skip ids when they next need

@@ -14,6 +14,8 @@ pub(super) struct Placeholder {
     pub(super) id: i32,
     /// The log's number of losses when the context last skipped ids for them.
     pub(super) losses: i64,
+    /// The log's number of elections when the context last skipped ids for them.
+    pub(super) elections: i32,
     /// The offset of the last unreadable record for which the context has skipped ids.
     pub(super) accepted: Option<i64>,
 }
@@ -33,6 +35,7 @@ impl Placeholder {
             "fields": [],
             "id": self.id,
             "losses": self.losses,
+            "elections": self.elections,
             "accepted": self.accepted,
         });
         let subject = subject::qualify(context, subject::PLACEHOLDER).into();

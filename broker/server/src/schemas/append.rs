@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use protocol::batch::validate::{Rules, produced};
 use protocol::batch::{RecordBatch, TimestampType};
 use protocol::extension::{AppendSchemaLog, SchemaCursor};
-use protocol::ids::TopicName;
+use protocol::ids::{LeaderEpoch, TopicName};
 use storage::producer::Origin;
 use tokio::time::timeout;
 
@@ -27,7 +27,7 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 const PRODUCE_VERSION: i16 = 9;
 
 /// Appends a batch and waits until it is acknowledged. Returns false if the log does not end at the
-/// request's cursor.
+/// request's cursor, or has another leader epoch.
 pub(crate) async fn serve(
     schema_log: &SchemaLog,
     request: AppendSchemaLog,
@@ -37,7 +37,8 @@ pub(crate) async fn serve(
         return Err(ApiError::new(ErrorCode::NotLeaderOrFollower, message));
     }
     let batch = validated(schema_log, request.batch)?;
-    append(schema_log, request.after, batch).await.map_err(leader::refusal)
+    let epoch = LeaderEpoch(request.leader_epoch);
+    append(schema_log, request.after, epoch, batch).await.map_err(leader::refusal)
 }
 
 /// Checks a batch like a producer's, since any client may send one in a cluster without an
@@ -67,6 +68,7 @@ fn validated(schema_log: &SchemaLog, bytes: Bytes) -> Result<RecordBatch, ApiErr
 async fn append(
     schema_log: &SchemaLog,
     after: SchemaCursor,
+    epoch: LeaderEpoch,
     batch: RecordBatch,
 ) -> Result<bool, ErrorCode> {
     let hosted = leader::hosted(schema_log)?;
@@ -80,7 +82,11 @@ async fn append(
     };
     let produced = {
         let mut partition = hosted.lock()?;
-        partition.leader_under(&schema_log.node.peers.lease.current())?;
+        let leader = partition.leader_under(&schema_log.node.peers.lease.current())?;
+        // An id that was chosen in an earlier epoch may also be in the log of that epoch's leader.
+        if leader.epoch() != epoch {
+            return Ok(false);
+        }
         if cursor::find(&partition, after) != Some(partition.offsets().end) {
             return Ok(false);
         }

@@ -80,12 +80,11 @@ impl SchemaLog {
     }
 
     /// Makes one attempt to append a batch, and waits until it is acknowledged. Returns false if
-    /// the log does not end at the cursor.
+    /// the log does not end at the request's cursor, or has another leader epoch.
     ///
     /// The first call creates the topic, or takes it over. It may then return false.
-    pub async fn append(&self, after: SchemaCursor, batch: Bytes) -> Result<bool, SchemaLogError> {
+    pub async fn append(&self, request: AppendSchemaLog) -> Result<bool, SchemaLogError> {
         Box::pin(takeover::ensure(self)).await?;
-        let request = AppendSchemaLog { after, batch };
         let serve_locally = Box::pin(append::serve(self, request.clone()));
         leader::call(self, "schema-appends", &request, serve_locally).await
     }

@@ -63,11 +63,15 @@ async fn next_part(
     } else {
         load(schema_log, &hosted, wanted.clone()).await?
     };
-    // The image is never older than the partition's role.
+    // The image is never older than the partition's role. It may be newer, and then the counts
+    // below would belong to another leader.
     let image = schema_log.node.image();
-    let losses = image
+    let metadata = image
         .partition(TopicName::SCHEMAS, PARTITION)
-        .map_or(0, |partition| partition.epoch_jumps());
+        .filter(|metadata| metadata.leader_epoch == epoch)
+        .ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let is_replicated = metadata.replicas.len() > 1;
+    let elections = if is_replicated { metadata.epoch_without_jumps() } else { 0 };
     let partition = hosted.lock_briefly()?;
     // The log may have been truncated in another epoch.
     partition.leader()?.check_epoch(epoch)?;
@@ -76,7 +80,9 @@ async fn next_part(
         batches,
         next: cursor::at(&partition, next),
         is_complete: next >= wanted.end,
-        losses: losses.into(),
+        losses: metadata.epoch_jumps().into(),
+        elections,
+        leader_epoch: epoch.get(),
     })
 }
 

@@ -108,6 +108,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         cluster::MUTATIONS_OF_REASSIGNMENTS,
         leadership::MUTATIONS,
         tiers::MUTATIONS_OF_DAMAGE,
+        registry::MUTATIONS_OF_ELECTIONS,
     ]
     .into_iter()
     .flatten()

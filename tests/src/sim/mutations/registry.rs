@@ -9,3 +9,11 @@ pub(super) const MUTATIONS: &[Mutation] = &[Mutation {
     place: "«cursor::find(&partition, after) != Some(partition.offsets().end)»",
     wrong: "false",
 }];
+
+pub(super) const MUTATIONS_OF_ELECTIONS: &[Mutation] = &[Mutation {
+    description: "a new leader assigns the id of a schema that only the former one has (found by a seed)",
+    by: By::Registry,
+    file: "broker/server/src/schemas/read.rs",
+    place: "«metadata.replicas.len() > 1»",
+    wrong: "false",
+}];

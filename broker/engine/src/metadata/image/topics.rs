@@ -296,6 +296,11 @@ impl Partition {
         self.leader_epoch.get() / LEADER_EPOCHS_SKIPPED
     }
 
+    /// Returns the leader epoch without its [jumps](Self::epoch_jumps).
+    pub fn epoch_without_jumps(&self) -> i32 {
+        self.leader_epoch.get() % LEADER_EPOCHS_SKIPPED
+    }
+
     /// Returns a record that only bumps the partition epoch. Callers override the fields that they
     /// change.
     pub fn next_change(&self, topic_id: TopicId, index: PartitionIndex) -> PartitionChangeRecord {

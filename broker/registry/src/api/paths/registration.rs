@@ -154,8 +154,9 @@ impl<'a> Registration<'a> {
         let catalog = call.catalog;
         let context = subject::split(&self.subject).0;
         let mut draft = call.draft();
-        let id =
-            catalog.id_of(context, &content).or_else(|| draft.new_id(context, call.context.losses));
+        let id = catalog
+            .id_of(context, &content)
+            .or_else(|| draft.new_id(context, call.context.leadership));
         let id = id.ok_or_else(|| {
             Code::NotPermitted.because("The context has no ids left. Use another context")
         })?;

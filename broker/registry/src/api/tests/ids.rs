@@ -36,6 +36,18 @@ fn each_loss_has_its_own_ids_even_if_the_record_of_the_last_one_is_lost() {
 }
 
 #[test]
+fn leaders_with_the_same_records_assign_different_ids() {
+    let next_id = |elections| {
+        let mut registry = Registry { elections: 2, ..Registry::default() };
+        registry.register("a", &schema(1));
+        registry.compact_and_restart();
+        registry.elections = elections;
+        registry.register("a", &schema(2))
+    };
+    assert_eq!([2, 3, 4].map(next_id), [4, 5, 6]);
+}
+
+#[test]
 fn the_ids_after_a_total_loss_are_above_those_of_an_import() {
     let first_of_confluent_cloud = 100_001;
     let id = Registry { losses: 1, ..Registry::default() }.register("a", &schema(1));
@@ -74,6 +86,7 @@ enum Step {
     },
     Compact,
     Lose,
+    Elect,
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -87,6 +100,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (subject(), 1..4).prop_map(|(subject, version)| Step::Respell { subject, version }),
         3 => Just(Step::Compact),
         1 => Just(Step::Lose),
+        2 => Just(Step::Elect),
     ]
 }
 
@@ -127,6 +141,7 @@ proptest! {
                     prop_assert_eq!((registry.all_schemas(), registry.catalog.bytes()), before);
                 }
                 Step::Lose => registry.losses += 1,
+                Step::Elect => registry.elections += 1,
             }
         }
     }

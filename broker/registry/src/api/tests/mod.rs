@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 
 use super::{Answer, CallerPermissions, Checks, Context, Request};
 use crate::catalog::Catalog;
+use crate::part::Leadership;
 use crate::record::Entry;
 
 /// A log, its catalog and a caller.
@@ -27,6 +28,7 @@ struct Registry {
     grants: Grants,
     owner: Option<Arc<str>>,
     losses: i64,
+    elections: i32,
     bytes_max: Option<usize>,
     bytes_per_owner_max: Option<usize>,
 }
@@ -130,7 +132,7 @@ impl Registry {
             catalog: &self.catalog,
             caller_permissions: &self.grants,
             owner: self.owner.as_ref(),
-            losses: self.losses,
+            leadership: Leadership { epoch: 0, losses: self.losses, elections: self.elections },
             bytes_max: self.bytes_max.unwrap_or(usize::MAX),
             bytes_per_owner_max: self.bytes_per_owner_max.unwrap_or(usize::MAX),
             cluster_id: "cluster",

@@ -96,6 +96,16 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
+    /// Checks that each id still has its schema, unless an unclean election has lost it.
+    pub(super) async fn check_remaining_ids(&self, broker: NodeId) {
+        let ids = Vec::from_iter(self.model.borrow().fields.keys().copied());
+        for id in ids {
+            if let Some((OK, found)) = self.ask(broker, &get(format!("/schemas/ids/{id}"))).await {
+                self.check_id(id, &field_of(&found));
+            }
+        }
+    }
+
     async fn register_and_keep(&mut self, subject: &str) {
         if let Some(id) = self.register(subject).await {
             self.model.borrow_mut().kept.insert((subject.to_owned(), id));

@@ -79,8 +79,13 @@ async fn lose_in_sync_replicas(
     topic_partition: &TopicPartition,
 ) -> Result<()> {
     count(harness, "unclean election");
-    let survivor = any_node(harness);
-    halt(harness, survivor).await;
+    let survivor = if harness.rng.random() {
+        halt_isolated_leader(harness, topic_partition).await
+    } else {
+        let any = any_node(harness);
+        halt(harness, any).await;
+        any
+    };
     harness.until(topic_partition, "a smaller ISR", |now| !now.isr.contains(&survivor)).await?;
     pause(harness, 6_000).await;
     for id in harness.world.shape.brokers().into_iter().filter(|id| *id != survivor) {
@@ -101,6 +106,24 @@ async fn lose_in_sync_replicas(
         sleep(Duration::from_secs(1)).await;
     }
     Ok(())
+}
+
+/// Kills the leader after its followers could not reach it for a second, so that its log may end
+/// with a schema that was never acknowledged. Returns that broker.
+async fn halt_isolated_leader(harness: &mut Harness, topic_partition: &TopicPartition) -> NodeId {
+    let leader = harness.partition(topic_partition).leader.expect("the last fault has healed");
+    let world = harness.world.clone();
+    for follower in world.shape.brokers() {
+        if follower != leader {
+            let flows = Flow::between(&world.host(leader), &world.host(follower));
+            world.network.add_fault(&flows, PacketFault::Blackhole);
+        }
+    }
+    sleep(Duration::from_secs(1)).await;
+    harness.log_event(format!("node {leader} halts without its followers"));
+    harness.node(leader).die(Crash::PowerCut);
+    world.network.heal_all();
+    leader
 }
 
 fn replace_disk(harness: &mut Harness, id: NodeId) {

@@ -51,7 +51,9 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
 
     for broker in brokers {
         Box::pin(auditor.check_liveness(broker)).await?;
-        if !is_unclean {
+        if is_unclean {
+            Box::pin(auditor.check_remaining_ids(broker)).await;
+        } else {
             Box::pin(auditor.check_durability(broker)).await?;
         }
     }
