@@ -10,6 +10,7 @@ use std::time::Duration;
 use client::consumer::Record;
 use client::share::AcknowledgeType;
 use protocol::batch::Header;
+use protocol::ids::TopicPartition;
 use tokio::time::Instant;
 
 use super::jobs::{Job, Kind, number_in};
@@ -35,7 +36,9 @@ pub(super) struct Model {
     /// was ready.
     lost_fetches: Vec<Instant>,
     /// The end of the last planned move; `None` during one.
-    pub(super) moved_at: Option<Instant>,
+    moved_at: Option<Instant>,
+    /// The time of each partition's first fetch since then.
+    first_fetches: BTreeMap<TopicPartition, Instant>,
     /// The period in which the group named no dead letter topic.
     pub(super) without_dead_letter_topic: Option<Range<Instant>>,
     counts: FaultCounts,
@@ -89,6 +92,7 @@ impl Model {
             idle,
             lost_fetches,
             moved_at,
+            first_fetches: BTreeMap::new(),
             without_dead_letter_topic: None,
             counts,
         }
@@ -148,6 +152,20 @@ impl Model {
         } else {
             self.idle.remove(&worker);
         }
+    }
+
+    pub(super) fn begin_move(&mut self) {
+        self.moved_at = None;
+    }
+
+    pub(super) fn end_move(&mut self) {
+        self.moved_at = Some(Instant::now());
+        self.first_fetches.clear();
+    }
+
+    /// Records that a worker asks a partition's leader for records.
+    pub(super) fn record_fetch(&mut self, topic_partition: TopicPartition) {
+        self.first_fetches.entry(topic_partition).or_insert_with(Instant::now);
     }
 
     /// Records the delivery with this count, and checks the fourth and the sixth rule.
@@ -340,8 +358,11 @@ impl Model {
             count += 1;
             at = at.max(*lost + PROPAGATION_MAX + self.plan.backoff(count));
         }
-        // A new leader starts the backoff again.
-        (count < DELIVERIES_MAX).then_some(at.max(self.moved_at? + self.plan.backoff(count)))
+        // A new leader starts the backoff again when it loads the share-partition, at the first
+        // fetch. A partition from which nobody fetches has no such excuse.
+        let moved_at = self.moved_at?;
+        let loaded_at = *self.first_fetches.get(&entry.job.topic_partition).unwrap_or(&moved_at);
+        (count < DELIVERIES_MAX).then_some(at.max(loaded_at + self.plan.backoff(count)))
     }
 
     fn are_ordered(&self, one: &Job, other: &Job) -> bool {

@@ -73,7 +73,7 @@ pub(super) async fn carry_out(
     partitions: &[TopicPartition],
 ) -> Result<()> {
     harness.log_event(format!("the operator begins: {planned_move:?} of {partitions:?}"));
-    queue.model().moved_at = None;
+    queue.model().begin_move();
     match planned_move {
         Move::Election => {
             reassign(harness, partitions, |[leader, one, other]| vec![one, other, leader]).await?;
@@ -95,7 +95,7 @@ pub(super) async fn carry_out(
         }
     }
     harness.log_event("the operator is done");
-    queue.model().moved_at = Some(Instant::now());
+    queue.model().end_move();
     reassign(harness, partitions, Vec::from).await?;
     for topic in harness.world.metadata.image().topics().iter() {
         for (partition, _) in topic.numbered() {

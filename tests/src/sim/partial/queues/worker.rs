@@ -11,7 +11,7 @@ use std::time::Duration;
 use client::share::AcknowledgeType;
 use futures::future::join_all;
 use protocol::fields::text;
-use protocol::ids::{NodeId, PartitionIndex, TopicId};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicPartition};
 use rand::RngExt;
 use rand::rngs::SmallRng;
 use tokio::sync::Notify;
@@ -176,6 +176,14 @@ impl<'a> Worker<'a> {
         }
         if is_fetch {
             self.change(|state| (state.asked, state.is_asking) = (Some(session.broker), true));
+        }
+        let image = self.queue.world.metadata.image();
+        for partition_id in &wanted {
+            let topic = image.topics().by_id(TopicId(partition_id.topic)).expect("it is assigned");
+            let partition = PartitionIndex(partition_id.index);
+            self.queue
+                .model()
+                .record_fetch(TopicPartition { topic: topic.name.clone(), partition });
         }
         let options = self.membership.cluster.options();
         let reply =
