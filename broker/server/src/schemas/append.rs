@@ -87,6 +87,10 @@ async fn append(
         if leader.epoch() != epoch {
             return Ok(false);
         }
+        // The log may then end with an unacknowledged record, which would look like a conflict.
+        if !leader.can_acknowledge(all.min_insync_replicas, &all.unreachable) {
+            return Err(ErrorCode::NotEnoughReplicas);
+        }
         if cursor::find(&partition, after) != Some(partition.offsets().end) {
             return Ok(false);
         }

@@ -70,8 +70,9 @@ async fn next_part(
         .partition(TopicName::SCHEMAS, PARTITION)
         .filter(|metadata| metadata.leader_epoch == epoch)
         .ok_or(ErrorCode::NotLeaderOrFollower)?;
-    let is_replicated = metadata.replicas.len() > 1;
-    let elections = if is_replicated { metadata.epoch_without_jumps() } else { 0 };
+    // A broker that is no longer a replica may still have its log, and may become one again.
+    let has_other_brokers = image.brokers().len() > 1;
+    let elections = if has_other_brokers { metadata.epoch_without_jumps() } else { 0 };
     let partition = hosted.lock_briefly()?;
     // The log may have been truncated in another epoch.
     partition.leader()?.check_epoch(epoch)?;

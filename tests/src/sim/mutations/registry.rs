@@ -14,6 +14,6 @@ pub(super) const MUTATIONS_OF_ELECTIONS: &[Mutation] = &[Mutation {
     description: "a new leader assigns the id of a schema that only the former one has (found by a seed)",
     by: By::Registry,
     file: "broker/server/src/schemas/read.rs",
-    place: "«metadata.replicas.len() > 1»",
+    place: "«image.brokers().len() > 1»",
     wrong: "false",
 }];

@@ -8,7 +8,7 @@ use sapwood_tests::fixtures::cluster::{short_timeouts, succeeds_in_time};
 use sapwood_tests::fixtures::replicas;
 use sapwood_tests::fixtures::restores::restore;
 use sapwood_tests::fixtures::tiers::{TempStore, await_backup};
-use sapwood_tests::process::{Cluster, Sapwood, wait};
+use sapwood_tests::process::{Cluster, Sapwood, signal, wait};
 use sapwood_tests::test_client::TestClient;
 
 use super::{Api, LIMIT, compact_away, enable, record, run, start};
@@ -136,6 +136,36 @@ async fn known_schemas_are_served_without_a_leader_and_an_unclean_election_skips
     succeeds_in_time(&cluster, &["topic", "elect", "_schemas", "--unclean", "--yes"]);
     assert!(api.register("new", &record("new", "int")).await.expect("an id") > 100_000);
     assert_eq!(api.ask("GET /subjects").await, Ok(vec!["kept", "new"].into()));
+}
+
+/// A broker that was removed from the replicas while it was down still has its log.
+#[tokio::test]
+async fn an_election_skips_an_id_even_if_the_topic_has_one_replica() {
+    let cluster = Cluster::start_with(3, |_, properties| {
+        enable(properties);
+        properties.set("offsets.topic.replication.factor", "1");
+    });
+    let mut cluster = cluster.expect("three brokers");
+    run(
+        &cluster.brokers[0],
+        "topic create _schemas -c cleanup.policy=compact --replica-assignment 2",
+    );
+    let api = Api::of(&cluster.brokers[0]);
+    let before = api.register("a", &record("a", "int")).await.expect("an id");
+    cluster.brokers[1].restart().expect("the broker restarts");
+    let after = api.register("b", &record("b", "int")).await.expect("an id");
+    assert!(after > before + 1, "{before}, {after}");
+}
+
+/// The first attempt leaves an unacknowledged record, which later ones must not take for a conflict.
+#[tokio::test]
+async fn a_registration_without_enough_replicas_finds_the_topic_unavailable() {
+    let (cluster, apis) = cluster_with("--replica-assignment 1:2 -c min.insync.replicas=2");
+    apis[0].register("a", &record("a", "int")).await.expect("an id");
+    signal::freeze(cluster.brokers[1].pid());
+    let refused = apis[0].register("b", &record("b", "int")).await;
+    signal::thaw(cluster.brokers[1].pid());
+    assert_eq!(refused, Err(50004));
 }
 
 #[tokio::test]
