@@ -145,7 +145,9 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let baseline = memory_usage(ports).expect("the metrics");
     let mut sweep = Sweep { tenant, ports, idle: heap::held(), violations: Vec::new() };
     let wanted = std::env::var("SAPWOOD_ATTACKS").unwrap_or_default();
-    all.retain(|attacks| attacks.iter().any(|attack| attack.to_string().contains(&wanted)));
+    let is_wanted =
+        |attack: &Attack| wanted.split(',').any(|part| attack.to_string().contains(part));
+    all.retain(|attacks| attacks.iter().any(is_wanted));
     assert!(!all.is_empty(), "no attack has {wanted:?} in its name");
     for attacks in &all {
         act(&mut sweep, attacks);

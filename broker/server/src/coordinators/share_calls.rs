@@ -44,8 +44,8 @@ pub(crate) async fn call_states(
             decided.await.unwrap_or(Err(ErrorCode::CoordinatorNotAvailable))
         }
     };
-    let calls: Vec<_> = requests.into_iter().map(call).collect();
-    stream::iter(calls).buffered(IN_FLIGHT_MAX).collect().await
+    // A call takes kilobytes, which no tenant is charged for, so it is created only when it starts.
+    stream::iter(requests).map(call).buffered(IN_FLIGHT_MAX).collect().await
 }
 
 impl Coordinators {
