@@ -155,6 +155,7 @@ impl SchemaRegistry {
     /// Makes attempts until one has a reply, or the time is up.
     async fn retry_until_reply(&self, job: &Arc<Job>) -> RegistryReply {
         let began = Instant::now();
+        let mut last_outage = None;
         loop {
             match self.attempt(job, began + TIMEOUT).await {
                 Ok(reply) => return reply,
@@ -168,11 +169,16 @@ impl SchemaRegistry {
                     if began.elapsed() >= TIMEOUT {
                         return error_reply(50004, reason);
                     }
+                    last_outage = Some(reason);
                     sleep(BACKOFF).await;
                 }
                 Err(RetryReason::Outdated) if began.elapsed() < TIMEOUT => {}
                 Err(RetryReason::Outdated) => {
-                    return error_reply(50002, "Too many other changes came first; try again");
+                    // An outage may have used up the time, so that the last attempt never began.
+                    return match last_outage {
+                        Some(reason) => error_reply(50004, reason),
+                        None => error_reply(50002, "Too many other changes came first; try again"),
+                    };
                 }
             }
         }
