@@ -64,7 +64,7 @@ messages! {
         /// election, or by a restore.
         losses: i64,
         /// A number that grows with each election, after which a former leader may still have a
-        /// record that was never acknowledged. It is 0 if the log has only one replica.
+        /// record that was never acknowledged. It is 0 if the cluster has only one broker.
         elections: i32,
         /// The epoch of the leader that has responded.
         leader_epoch: i32,
