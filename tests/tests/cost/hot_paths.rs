@@ -48,7 +48,7 @@ const LIMITS: [(Workload, f64, f64, f64); 20] = [
     (ReadAlong, 55.0, 8_500.0, 7.5),
     (ShareFetch, 54.0, 16_200.0, 2.5),
     // The text grows by doubling, so the bytes of a scrape need a wider margin.
-    (ScrapeOfTopic, 3.5, 6_000.0, 0.5),
+    (ScrapeOfTopic, 7.0, 6_000.0, 0.5),
     (ScrapeOfGroupPartition, 1.2, 1_200.0, 0.5),
 ];
 

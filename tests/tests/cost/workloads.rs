@@ -40,6 +40,8 @@ const REQUESTS: SamplingPlan = SamplingPlan { count: 16, requests: 5 };
 const SCRAPES: SamplingPlan = SamplingPlan { count: 6, requests: 1 };
 /// The topics or groups that are added between two measurements of a scrape.
 const ADDED: usize = 30;
+/// The time for which scrapes reuse the facts about pipelines (`platform::Cached`).
+const FACTS_CACHED_FOR: Duration = Duration::from_secs(1);
 const GROUP_PARTITIONS: i32 = 16;
 const EVENT_BYTES: usize = 545;
 /// The version of produce and fetch requests: the last one that names its topics.
@@ -214,6 +216,8 @@ fn scrape_of_added(
             names.iter().all(|name| page.contains(name)).then_some(())
         });
         reported.expect("the page names all of them");
+        // Each scrape checks the facts about pipelines, which must include the additions.
+        wait::pause(FACTS_CACHED_FOR);
         SCRAPES.lowest(meter, || drop(target.scrape()))
     });
     [0, 1].map(|counter| (many[counter] - few[counter]) / ADDED as f64)
