@@ -4,10 +4,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use protocol::ErrorCode;
+use protocol::fields::text;
+use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use protocol::messages::{
+    AddPartitionsToTxnRequest, EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest,
+    TransactionalId,
+};
 use sapwood_tests::peers::KafkaRelease;
 use sapwood_tests::peers::shipper::{Client, History, Library, Operation, Role};
 use sapwood_tests::process::lab::{Filter, Flow, Host, Lab, between};
 use sapwood_tests::process::{Properties, http, wait};
+use sapwood_tests::raw_client::RawClient;
 
 /// `broker.session.timeout.ms`.
 const SESSION_MS: i64 = 9_000;
@@ -16,6 +24,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(15);
 const PARTITION_DURATION: Duration = Duration::from_secs(25);
 /// The size of a line. It needs more than one packet.
 const LINE_BYTES: usize = 2_000;
+const BROKER_PORT: u16 = 9092;
 const CONSOLE_PORT: u16 = 9644;
 
 /// The clients of each library, with their topics.
@@ -217,6 +226,75 @@ fn a_broker_behind_a_firewall_gives_up_its_lease() {
     let violations =
         violated_guarantees(Extent::ToOneBroker, Filter::Inbound, &[Library::Librdkafka], inspect);
     assert_eq!(violations, [""; 0]);
+}
+
+/// Returns the coordinator of a transactional id, if this broker knows one.
+fn find_coordinator(broker: &mut RawClient, id: &TransactionalId) -> Option<Host> {
+    const TRANSACTION: i8 = 1;
+    let find = FindCoordinatorRequest::default().with_key_type(TRANSACTION).with_key(id.0.clone());
+    let found = broker.call(1, &find);
+    (found.error_code == 0).then(|| Host(u8::try_from(found.node_id.0).expect("a broker's id")))
+}
+
+/// A coordinator that has no controller keeps its lease for a moment after its followers have left.
+/// Previously, it then gave a fatal error to the commit of a transaction that its successor began.
+#[test]
+fn a_replaced_coordinator_does_not_refuse_the_transaction_of_its_successor() {
+    const LIMIT: Duration = Duration::from_secs(120);
+    let mut lab = Lab::start(3, configure).expect("the cluster starts");
+    run(&lab, "topic create ledger");
+    let connect = |lab: &Lab, host: Host| {
+        lab.clients.run(|| RawClient::connect((host.ip(), BROKER_PORT).into()))
+    };
+    let id = TransactionalId(text("bank"));
+
+    let mut bootstrap = connect(&lab, Host(1));
+    let old_host = wait::until("a coordinator", LIMIT, || find_coordinator(&mut bootstrap, &id));
+    let old_host = old_host.expect("the transaction log is created");
+    let mut old = connect(&lab, old_host);
+    let init = InitProducerIdRequest::default()
+        .with_transactional_id(Some(id.clone()))
+        .with_transaction_timeout_ms(600_000);
+    let producer = wait::until("a producer id", LIMIT, || {
+        Some(old.call(4, &init)).filter(|response| response.error_code == 0)
+    });
+    let producer = producer.expect("the coordinator is loaded");
+
+    let others = Vec::from_iter((1..=3).map(Host).filter(|host| *host != old_host));
+    let flows = between(&[old_host], &others);
+    lab.network.filter(&flows, Filter::ControllerPort).expect("the network is cut");
+    let mut bootstrap = connect(&lab, others[0]);
+    let new_host = wait::until("a new coordinator", LIMIT, || {
+        find_coordinator(&mut bootstrap, &id).filter(|host| *host != old_host)
+    });
+    let mut new = connect(&lab, new_host.expect("the old one is fenced"));
+
+    // With KIP-890, the partition's leader sends this request, so the producer learns nothing.
+    let topic = AddPartitionsToTxnTopic::default()
+        .with_name(text("ledger").into())
+        .with_partitions(vec![0]);
+    let add = AddPartitionsToTxnRequest::default()
+        .with_v3_and_below_transactional_id(id.clone())
+        .with_v3_and_below_producer_id(producer.producer_id)
+        .with_v3_and_below_producer_epoch(producer.producer_epoch)
+        .with_v3_and_below_topics(vec![topic]);
+    let added = wait::until("the transaction", LIMIT, || {
+        let topics = new.call(3, &add).results_by_topic_v3_and_below;
+        (topics[0].results_by_partition[0].partition_error_code == 0).then_some(())
+    });
+    added.expect("the new coordinator is loaded");
+
+    let commit = EndTxnRequest::default()
+        .with_transactional_id(id)
+        .with_producer_id(producer.producer_id)
+        .with_producer_epoch(producer.producer_epoch)
+        .with_committed(true);
+    let refusal = ErrorCode::from_code(old.call(5, &commit).error_code);
+    assert!(
+        matches!(refusal, Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable)),
+        "{refusal:?} does not make the producer look for the new coordinator"
+    );
+    assert_eq!(new.call(5, &commit).error_code, 0);
 }
 
 fn check_each_filter(extent: Extent) {

@@ -73,6 +73,14 @@ impl Coordinator {
                 out.record(Record { id: id.clone(), value: Some(value) });
                 ended(next)
             }
+            // A commit without a transaction. The leaders add the partitions, so they may have
+            // begun one at a successor that neither the producer nor this coordinator knows of.
+            // The refusal is fatal, so it waits for a write, which a replaced coordinator cannot
+            // commit. The producer then gets NOT_COORDINATOR instead.
+            (State::Empty | State::Complete(_), Some(_)) => {
+                out.record(Record { id: id.clone(), value: Some(transaction.clone()) });
+                Response::Committed(Reply::EndTransaction(Err(ErrorCode::InvalidTxnState)))
+            }
             _ => refused(ErrorCode::InvalidTxnState),
         }
     }

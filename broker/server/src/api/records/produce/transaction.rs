@@ -29,7 +29,15 @@ impl ProduceContext {
         for requested in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             let Ok(prepared) = &mut requested.prepared else { continue };
             let Some(writer) = prepared.records.transaction() else { continue };
-            let Ok(partition) = prepared.hosted.lock() else { continue };
+            let partition = match prepared.hosted.lock() {
+                Ok(partition) => partition,
+                // If the disk recovered before the append, the unverified records would get the
+                // fatal INVALID_TXN_STATE.
+                Err(code) => {
+                    prepared.verified_at = Some(Err(code));
+                    continue;
+                }
+            };
             if partition.has_open(writer) {
                 continue;
             }
