@@ -13,6 +13,8 @@ import threading
 import time
 import urllib.parse
 
+from .options import fixed
+
 BUCKET = "bench"
 DELAY_SECONDS = 0.1
 # In bytes per second: all requests together, and a single one.
@@ -26,7 +28,9 @@ Transfer = collections.namedtuple("Transfer", "method key size began ended")
 
 def yield_processors():
     """Lets this thread, and the programs that it starts, run only on idle processors. They stand for other machines."""
-    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    # A brief run only tests the suite. On a busy machine, its consumers would starve until their sessions expire.
+    policy = fixed(os.SCHED_IDLE, os.SCHED_OTHER)
+    os.sched_setscheduler(0, policy, os.sched_param(0))
 
 
 class Link:
