@@ -14,6 +14,7 @@ use broker::process::Running;
 use bytes::Bytes;
 use config::{Sources, load};
 use protocol::frame::SIZE_LEN;
+use sapwood_tests::fixtures::acls;
 use sapwood_tests::hostile::{Attack, LIMITS, PASSWORD, Ports, Tenant, USER, authorization};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Properties, binary, cpu_seconds, http, wait};
@@ -139,6 +140,10 @@ fn sweep(mut act: impl FnMut(&mut Sweep, &[Attack])) {
     let running = runtime.block_on(Box::pin(Running::start(settings(&properties))));
     let running = running.expect("the broker starts");
     ports.add_user(USER, PASSWORD);
+    // Topics are outside the budget, and only a quota limits them (docs/internals/stored-state.md).
+    // Without one, the topology of a streams group creates 10,000 partitions, which take 55 MiB.
+    let quota = ["quota", "set", "--topic", "t*", "--partitions", "500"];
+    acls::operator(&ports.open.to_string(), &quota);
 
     let tenant = Tenant::set_up(ports);
     let mut all = tenant.attacks();
