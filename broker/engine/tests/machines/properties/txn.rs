@@ -227,11 +227,14 @@ proptest! {
             let highest = last.entry(value.producer.id).or_insert(value.producer.epoch);
             prop_assert!(value.producer.epoch >= *highest, "{id} goes back to {:?}", value.producer);
             *highest = value.producer.epoch;
-            let earlier: Option<State> = before.insert(id.clone(), value.state);
+            let previous: Option<&Transaction> = before.insert(id.clone(), value);
+            let earlier = previous.map(|previous| previous.state);
             let is_legal = match (earlier, value.state) {
                 (None, state) => state == State::Empty,
                 (Some(State::Preparing(one)), state) => state == State::Complete(one),
                 (Some(State::Ongoing), state) => matches!(state, State::Ongoing | State::Preparing(_)),
+                // The coordinator repeats the record before it refuses a commit.
+                (Some(_), _) if previous == Some(value) => true,
                 (Some(_), state) => {
                     matches!(state, State::Empty | State::Ongoing | State::Complete(Outcome::Abort))
                 }
