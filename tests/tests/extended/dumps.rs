@@ -1,14 +1,16 @@
 //! `sapwood topic dump` and `sapwood topic load`, and the formats that must not change records
 //! either.
 
-use std::fs;
-use std::net::SocketAddr;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
+use std::{fs, thread};
 
 use bytes::Bytes;
 use client::admin::NewTopic;
 use client::offsets::Isolation;
 use client::producer::{Header, Record};
+use protocol::ApiKey;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
 use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::peers::apache::ApacheKafka;
@@ -83,6 +85,62 @@ async fn a_dump_and_a_load_preserve_every_record() {
 async fn a_dump_and_a_load_preserve_every_record_of_apache_kafka() {
     let kafka = ApacheKafka::start_with(|_| ()).expect("Apache Kafka");
     assert_round_trips(kafka.properties().address()).await;
+}
+
+/// Relays one connection to `broker`, but answers the first `stale_responses` Metadata requests for
+/// the topic `new-topic` as if it did not exist. Returns when the client closes the connection.
+fn relay_with_stale_metadata(listener: &TcpListener, broker: SocketAddr, stale_responses: usize) {
+    let (mut client, _) = listener.accept().expect("a client");
+    let mut broker = TcpStream::connect(broker).expect("a connection");
+    let mut remaining = stale_responses;
+    while let Ok(mut request) = read_frame(&mut client) {
+        let is_metadata = request[4..6] == (ApiKey::Metadata as i16).to_be_bytes();
+        // The broker is asked about a topic that it does not have.
+        if remaining > 0 && is_metadata && replace(&mut request, b"new-topic", b"not-there") {
+            remaining -= 1;
+        }
+        broker.write_all(&request).expect("a request");
+        let mut response = read_frame(&mut broker).expect("a response");
+        replace(&mut response, b"not-there", b"new-topic");
+        client.write_all(&response).expect("a response");
+    }
+    assert_eq!(remaining, 0, "the client stopped asking for the topic");
+}
+
+/// Reads a frame, including the four bytes of its size.
+fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+    let mut size = [0; 4];
+    stream.read_exact(&mut size)?;
+    let mut frame = size.to_vec();
+    frame.resize(size.len() + u32::from_be_bytes(size) as usize, 0);
+    stream.read_exact(&mut frame[size.len()..])?;
+    Ok(frame)
+}
+
+/// Replaces the first occurrence of `old`, and returns whether there was one.
+fn replace<const N: usize>(frame: &mut [u8], old: &[u8; N], new: &[u8; N]) -> bool {
+    let Some(start) = frame.windows(N).position(|window| window == old) else { return false };
+    frame[start..start + N].copy_from_slice(new);
+    true
+}
+
+/// The controller confirms a new topic before every broker has it in its metadata.
+#[tokio::test]
+async fn a_load_waits_until_the_topic_that_it_created_is_in_the_metadata() {
+    let broker = Sapwood::start().expect("a broker");
+    let address = broker.address();
+    fill(address).await;
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("dump").display().to_string();
+    let dump = format!("topic dump original --file {file}");
+    run_sapwood(&address.to_string(), &dump).expect("a dump");
+
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let bootstrap = listener.local_addr().expect("a bound listener").to_string();
+    let relay = thread::spawn(move || relay_with_stale_metadata(&listener, address, 3));
+    run_sapwood(&bootstrap, &format!("topic load new-topic --file {file}")).expect("a load");
+    relay.join().expect("the relay");
+    assert!(content(address, "new-topic").await == content(address, "original").await);
 }
 
 #[tokio::test]

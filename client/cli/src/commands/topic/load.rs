@@ -109,16 +109,18 @@ impl Load {
         let refused = |reason: String| {
             Failure::failed(format!("cannot load the dump into \"{topic}\"")).because(reason)
         };
-        if !admin.cluster().refresh(TopicSelection::one(topic)).await?.topics.contains_key(topic) {
+        let cluster = admin.cluster();
+        let topics = std::slice::from_ref(topic);
+        if !cluster.refresh(TopicSelection::one(topic)).await?.topics.contains_key(topic) {
             let created = admin
                 .create_topics(&[NewTopic::new(topic.as_str()).partitions(partitions)], false)
                 .await?;
             created.into_iter().try_for_each(|(_, created)| created.map(drop))?;
             print_note(format!("created topic \"{topic}\" with the cluster's default settings"));
+            // The controller confirms a topic before every broker has it in its metadata.
+            cluster.retrying(|| cluster.require(topics)).await?;
         }
-        let found = require(admin.cluster(), std::slice::from_ref(topic)).await?.topics[topic]
-            .partitions
-            .len();
+        let found = require(cluster, topics).await?.topics[topic].partitions.len();
         if found < partitions.unsigned_abs() as usize {
             let reason = format!("the dump has {partitions} partitions, but the topic has {found}");
             return Err(refused(reason).advise("`sapwood topic add-partitions` adds the others"));
