@@ -10,10 +10,11 @@ use rand::RngExt;
 use storage::remote::RemoteLog;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::audit::running_replicas;
 use super::model::{Kind, Model, RECORD_BYTES};
 use super::{EVENTUALLY, Scenario};
 use crate::sim::network::{Flow, PacketFault};
-use crate::sim::partial::harness::PROMPTLY;
+use crate::sim::partial::harness::{Harness, PROMPTLY};
 use crate::sim::partial::losses::{any_node, halt};
 use crate::sim::process::Crash;
 use crate::sim::replicas::out_of_sync;
@@ -26,6 +27,8 @@ const CLOCK_ERROR_MS: i64 = 150_000;
 /// The number of records that only an isolated leader accepts. Its log then reaches beyond the
 /// first remote segments of its successor.
 const DIVERGED_RECORDS: usize = 40;
+/// The value of `min.insync.replicas` in a cluster of three brokers.
+const MIN_ISR: usize = 2;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.
 pub(super) async fn inject(scenario: &mut Scenario<'_>) -> Result<()> {
@@ -65,9 +68,37 @@ async fn write_without_store(scenario: &mut Scenario<'_>) -> Result<()> {
     scenario.count("writes without the store");
     scenario.harness.world.bucket.fail(StoreFault::Unreachable, HOUR);
     scenario.watch_up_to(3_000).await?;
-    scenario.await_writes("produces succeed without the store").await?;
+    let stalled = scenario.find_stalled_topics().await?;
+    for model in &stalled {
+        ensure!(
+            is_under_min_isr_until_store_returns(scenario.harness, model),
+            "produces fail without the store: {}",
+            scenario.describe_replicas()
+        );
+    }
     scenario.harness.world.bucket.heal();
+    if !stalled.is_empty() {
+        await_replicas(scenario).await?;
+    }
     Ok(())
+}
+
+/// Returns whether a partition has too few in-sync replicas only because followers have missed an
+/// offload. They may have the last copy, so they stay out of the ISR until they have checked the
+/// store (docs/internals/damaged-objects.md).
+fn is_under_min_isr_until_store_returns(harness: &Harness, model: &Model) -> bool {
+    let partition = harness.partition(&model.topic_partition);
+    let replicas = running_replicas(harness, model);
+    let Some(leader) = replicas.iter().find(|replica| replica.leads.is_some()) else {
+        return false;
+    };
+    for replica in &replicas {
+        let has_missed_offload = replica.offsets.local_start < leader.offsets.local_start;
+        if !partition.isr.contains(&replica.id) && !has_missed_offload {
+            return false;
+        }
+    }
+    partition.isr.len() < MIN_ISR.min(partition.replicas.len())
 }
 
 /// Audits the topics before a fault that may lose records which readers have seen, but which were

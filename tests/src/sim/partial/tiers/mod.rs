@@ -195,19 +195,38 @@ impl<'a> Scenario<'a> {
         if self.watch(EVENTUALLY, is_met).await? {
             return Ok(());
         }
+        bail!("timed out waiting until {what}: {}", self.describe_replicas())
+    }
+
+    fn describe_replicas(&self) -> String {
         let describe = |it: &Model| {
             format!("{}: {:?}", it.topic_partition, running_replicas(self.harness, it))
         };
-        let replicas = Vec::from_iter(self.models().iter().map(describe));
-        bail!("timed out waiting until {what}: {replicas:?}")
+        Vec::from_iter(self.models().iter().map(describe)).join(", ")
     }
 
     /// Waits until each topic has acknowledged some more records.
     async fn await_writes(&mut self, what: &str) -> Result<()> {
+        let stalled = self.find_stalled_topics().await?;
+        ensure!(stalled.is_empty(), "timed out waiting until {what}: {}", self.describe_replicas());
+        Ok(())
+    }
+
+    /// Like [`Self::await_writes`], but returns the topics that are still stalled at the time limit.
+    async fn find_stalled_topics(&mut self) -> Result<Vec<Model>> {
         let models = self.models();
         let before = Vec::from_iter(models.iter().map(|model| model.facts().acks));
-        let has_more = |(model, before): (&Model, &u32)| model.facts().acks > before + 3;
-        self.until(what, |_| models.iter().zip(&before).all(has_more)).await
+        let stalled = || {
+            let mut stalled = Vec::new();
+            for (model, acks_before) in models.iter().zip(&before) {
+                if model.facts().acks <= acks_before + 3 {
+                    stalled.push(model.clone());
+                }
+            }
+            stalled
+        };
+        self.watch(EVENTUALLY, |_| stalled().is_empty()).await?;
+        Ok(stalled())
     }
 
     /// Heals the store, and checks all that must hold at the end.

@@ -79,6 +79,25 @@ async fn a_replica_that_has_missed_an_offload_keeps_its_records_for_a_new_bucket
 }
 
 #[tokio::test]
+async fn a_lower_min_isr_resumes_writes_while_a_replica_waits_for_the_store() {
+    let folder = TempStore::create();
+    let (mut cluster, log) = miss_an_offload(&folder);
+    log.run("topic alter logs -c min.insync.replicas=2");
+    let moved = folder.root().with_file_name("moved");
+    fs::rename(folder.root(), &moved).expect("the store is unavailable");
+
+    cluster.brokers[1].restart().expect("the follower starts");
+    log.await_advice("object store of broker 2");
+    assert!(log.run("topic list --under-min-isr").contains("logs"));
+    log.run("topic alter logs -c min.insync.replicas=1");
+    log.write(HISTORY..END);
+
+    fs::rename(&moved, folder.root()).expect("the store is back");
+    until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
+    log.assert_has(0..END).await;
+}
+
+#[tokio::test]
 async fn a_broker_without_the_store_of_the_others_serves_the_history_once_it_has_their_url() {
     let folder = TempStore::create();
     let mut cluster = start_cluster(&folder);
