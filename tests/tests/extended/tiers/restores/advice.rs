@@ -85,6 +85,8 @@ async fn a_lower_min_isr_resumes_writes_while_a_replica_waits_for_the_store() {
     log.run("topic alter logs -c min.insync.replicas=2");
     let moved = folder.root().with_file_name("moved");
     fs::rename(folder.root(), &moved).expect("the store is unavailable");
+    // The first write of a restarted broker, such as a probe, would create a missing directory.
+    fs::write(folder.root(), "").expect("a file takes its place");
 
     cluster.brokers[1].restart().expect("the follower starts");
     log.await_advice("object store of broker 2");
@@ -92,6 +94,7 @@ async fn a_lower_min_isr_resumes_writes_while_a_replica_waits_for_the_store() {
     log.run("topic alter logs -c min.insync.replicas=1");
     log.write(HISTORY..END);
 
+    fs::remove_file(folder.root()).expect("the file is removed");
     fs::rename(&moved, folder.root()).expect("the store is back");
     until(&log.client(), &Log::topic(), |_, isr| isr.contains(&NodeId(2))).await;
     log.assert_has(0..END).await;
