@@ -1,10 +1,10 @@
 //! `sapwood topic dump` and `sapwood topic load`, and the formats that must not change records
 //! either.
 
+use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
-use std::{fs, thread};
 
 use bytes::Bytes;
 use client::admin::NewTopic;
@@ -16,6 +16,7 @@ use protocol::ids::{Offset, PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::peers::apache::ApacheKafka;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::TestClient;
+use tokio::task::spawn_blocking;
 
 /// Creates a topic whose records have every combination of null, empty and binary parts. Its last
 /// partition has only an aborted record.
@@ -137,9 +138,9 @@ async fn a_load_waits_until_the_topic_that_it_created_is_in_the_metadata() {
 
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let bootstrap = listener.local_addr().expect("a bound listener").to_string();
-    let relay = thread::spawn(move || relay_with_stale_metadata(&listener, address, 3));
+    let relay = spawn_blocking(move || relay_with_stale_metadata(&listener, address, 3));
     run_sapwood(&bootstrap, &format!("topic load new-topic --file {file}")).expect("a load");
-    relay.join().expect("the relay");
+    relay.await.expect("the relay");
     assert!(content(address, "new-topic").await == content(address, "original").await);
 }
 
