@@ -426,6 +426,33 @@ impl Coordinator {
         }
     }
 
+    /// Refuses the waiting AddPartitionsToTxn requests of `producer` with a retriable error.
+    /// Returns whether there were any.
+    pub(super) fn cancel_waiting_adds(
+        &mut self,
+        id: &TransactionalId,
+        producer: Producer,
+        out: &mut Out<Self>,
+    ) -> bool {
+        let Some(waiting) = self.waiting.remove(id) else { return false };
+        let mut cancelled = false;
+        let mut remaining = VecDeque::new();
+        for (until, ticket, request) in waiting {
+            if matches!(&request, Request::AddPartitions(add) if add.producer == producer) {
+                let reply = request.refused(ErrorCode::ConcurrentTransactions);
+                out.now(Output::Reply(ticket, reply));
+                cancelled = true;
+            } else {
+                remaining.push_back((until, ticket, request));
+            }
+        }
+        // The timer stays as it is. If it fires early, `resume_waiting` sets it again.
+        if !remaining.is_empty() {
+            self.waiting.insert(id.clone(), remaining);
+        }
+        cancelled
+    }
+
     /// Sets the timer for the first waiting request of a transactional id.
     fn schedule_waiting(&mut self, id: &TransactionalId) {
         let first = self.waiting.get(id).and_then(|waiting| waiting.front());

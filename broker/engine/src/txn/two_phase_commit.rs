@@ -28,6 +28,13 @@ impl Coordinator {
         let EndTransaction { id, producer, outcome, next } = request;
         let refused = |error| Response::Now(Reply::EndTransaction(Err(error)));
         let ended = |producer| Response::Committed(Reply::EndTransaction(Ok(producer)));
+        // librdkafka sends an abort without waiting for the response to AddPartitionsToTxn. If that
+        // request still waits for markers, it must not begin a transaction after the abort. An end
+        // that bumps the epoch fences it anyway.
+        let mut cancelled_add = false;
+        if *outcome == Outcome::Abort && next.is_none() {
+            cancelled_add = self.cancel_waiting_adds(id, *producer, out);
+        }
         let transaction = match self.transaction_of(id, *producer) {
             Ok(transaction) => transaction,
             Err(error) => {
@@ -54,6 +61,9 @@ impl Coordinator {
                 self.prepare(now, id.clone(), value, *outcome, out);
                 ended(next)
             }
+            // The aborted transaction has no partitions, so there is nothing to write. The stored
+            // state is that of the previous transaction.
+            (_, None) if cancelled_add => ended(*producer),
             // A retry: the producer did not receive the first response.
             (State::Preparing(decided) | State::Complete(decided), None) if decided == *outcome => {
                 ended(*producer)

@@ -100,6 +100,40 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     assert!(began.elapsed() < 3 * TIMEOUT, "they must wait in parallel: {:?}", began.elapsed());
 }
 
+/// librdkafka sends an abort without waiting for the response to AddPartitionsToTxn, and
+/// INVALID_TXN_STATE is fatal for it.
+#[test]
+fn an_abort_cancels_a_transaction_that_waits_for_the_previous_markers() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    for words in
+        ["topic create one --replica-assignment 1", "topic create lost --replica-assignment 3"]
+    {
+        run_sapwood(&cluster.bootstrap(), words).expect(words);
+    }
+    let mut bank = producer(&cluster, 2, 1, "one").of_the_first_version();
+    let mut second_connection = producer(&cluster, 2, 1, "one").of_the_first_version();
+    let identity = bank.init(60_000);
+    let is_added = || (bank.add_partition_of(identity, "lost") == ErrorCode::None).then_some(());
+    wait::until("the topic to be known", LIMIT, is_added).expect("in time");
+    cluster.brokers[2].kill();
+    bank.end(identity, true).expect("the outcome is decided");
+    assert_eq!(
+        bank.end(identity, false),
+        Err(ErrorCode::InvalidTxnState),
+        "without a next transaction, the abort contradicts the commit"
+    );
+
+    std::thread::scope(|scope| {
+        let waiting = scope.spawn(|| second_connection.add_partition(identity));
+        // The abort is refused, as above, until the other request has arrived.
+        wait::until("the abort to succeed", LIMIT, || bank.end(identity, false).ok())
+            .expect("in time");
+        let refused = waiting.join().expect("the request is answered");
+        assert_eq!(refused, ErrorCode::ConcurrentTransactions);
+    });
+    assert_eq!(bank.state(), "PrepareCommit", "the previous transaction still commits");
+}
+
 /// Previously, a leader had one connection to a coordinator for the partitions that all tenants
 /// added to their transactions.
 #[test]

@@ -314,6 +314,31 @@ proptest! {
         }
     }
 
+    /// Otherwise, the request would begin a transaction that its producer takes for aborted.
+    #[test]
+    fn no_partition_is_added_after_an_abort_that_overtook_the_request(plan in actions()) {
+        let subject = Transactions::default();
+        let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
+        let mut host = TestHost::new(&subject);
+        let mut adds = BTreeMap::new();
+        for step in &steps {
+            host.step(step).map_err(TestCaseError::fail)?;
+            match &step.input {
+                Input::Request(ticket, Request::AddPartitions(add)) => {
+                    adds.insert(*ticket, (&add.id, add.producer));
+                }
+                Input::Request(_, Request::EndTransaction(end))
+                    if end.outcome == Outcome::Abort && end.next.is_none() =>
+                {
+                    for ticket in host.machine.parked() {
+                        prop_assert_ne!(adds.get(&ticket), Some(&(&end.id, end.producer)));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
     #[test]
     fn a_compacted_log_restores_the_same_state(plan in actions()) {
         let subject = Transactions::default();
