@@ -161,6 +161,10 @@ fn find_differences(path: &str, old: &Value, new: &Value, differences: &mut Vec<
                 match new_fields.get(name) {
                     None => differences.push(format!("{path} is missing")),
                     Some(_) if VARYING_FIELDS.contains(&name.as_str()) => {}
+                    // The broker goes on uploading, so this grows while a slow test runs.
+                    Some(new_value)
+                        if name == "remote_end_offset"
+                            && new_value.as_i64() > old_value.as_i64() => {}
                     Some(new_value) => find_differences(&path, old_value, new_value, differences),
                 }
             }
