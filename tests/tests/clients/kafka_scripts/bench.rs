@@ -145,11 +145,17 @@ impl Bench {
     fn member(&self, words: &[String]) -> Result<Child> {
         let (name, arguments) = words.split_first().context("the command is empty")?;
         let log = tempfile::NamedTempFile::new_in(self.dir.path())?.into_temp_path().keep()?;
-        let mut member = Child::start(name, self.shim(name).args(arguments), &log)?;
+        // The consumer prints a notice to standard error before it joins. A child's log has both
+        // streams, so a shell diverts that one, or the notice would count as a record.
+        let errors = log.with_extension("errors");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", r#"exec "$@" 2>"$ERRORS""#, "sh"]).env("ERRORS", &errors);
+        shell.arg(self.shim(name).get_program()).args(arguments);
+        let mut member = Child::start(name, &mut shell, &log)?;
         wait::until("a member's first record", LIMIT, || {
             (member.output().contains('\n') || member.ended().is_some()).then_some(())
         })?;
-        ensure!(member.ended().is_none(), "{}", member.output_tail());
+        ensure!(member.ended().is_none(), "{name} has exited: {}", fs::read_to_string(errors)?);
         Ok(member)
     }
 
