@@ -29,17 +29,23 @@ jobs:
       - name: Install the tools
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends e2fsprogs iproute2 maven openjdk-17-jdk-headless \
-            python3-pip python3-venv strace systemd
+          apt-get install --yes --no-install-recommends e2fsprogs iproute2 maven strace systemd
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup toolchain install
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.27"
           cache: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

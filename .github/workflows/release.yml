@@ -31,9 +31,11 @@ jobs:
       - name: Install the tools
         run: |
           sudo apt-get update
-          sudo apt-get install --yes --no-install-recommends binutils-aarch64-linux-gnu python3-venv qemu-user rpm
+          sudo apt-get install --yes --no-install-recommends binutils-aarch64-linux-gnu qemu-user rpm
           rustup toolchain install
-          rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - name: Check that the tag matches the version
         run: |
           version=$(cargo metadata --no-deps --format-version 1 | jq --raw-output '.packages[] | select(.name == "sapwood").version')

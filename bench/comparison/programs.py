@@ -15,9 +15,9 @@ from .options import given
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 KAFKA = "4.4.0"
-CLIENT = "confluent-kafka==2.16.1"
-PIKA = "pika==1.3.2"
-SPRING = "4.2.0"
+CLIENT = "confluent-kafka==2.16.2"
+PIKA = "pika==1.5.2"
+SPRING = "4.2.1"
 PYTHON = TARGET / "bench" / "python"
 
 
@@ -80,7 +80,7 @@ def kafka_jars():
     jars = TARGET / "peers" / "apache-kafka"
     if not any(jars.glob(f"kafka_2.13-{KAFKA}.jar")):
         names = [("org.apache.kafka", "kafka_2.13", KAFKA), ("org.apache.kafka", "kafka-tools", KAFKA)]
-        names += [("org.apache.logging.log4j", name, "2.25.4") for name in ("log4j-slf4j-impl", "log4j-core")]
+        names += [("org.apache.logging.log4j", name, "2.26.1") for name in ("log4j-slf4j-impl", "log4j-core")]
         download_jars(jars, names)
     return jars
 

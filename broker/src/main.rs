@@ -16,6 +16,10 @@ use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
 
 /// Uses mimalloc, because a broker constantly allocates and frees megabytes of memory.
+///
+/// Its feature `no_thp` keeps the kernel from backing small allocations with huge pages of 2 MB. An
+/// idle broker uses 29 MB with them and 18 MB without (`bench/compare startup`), with the same CPU
+/// time under load.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -114,24 +118,10 @@ impl ServerCommand {
 }
 
 fn main() -> ExitCode {
-    use_small_pages();
     match kafka_scripts::run_if_invoked() {
         Some(code) => code,
         None => sapwood(),
     }
-}
-
-/// Prevents the kernel from backing small allocations with huge pages of 2 MB.
-///
-/// A broker's memory consists of small allocations in the heaps of many threads. An idle broker
-/// uses 29 MB with huge pages and 18 MB without (`bench/compare startup`), with the same CPU time
-/// under load. The allocator is built not to ask for huge pages (`no_thp`), which suffices where
-/// the system leaves the choice to programs. This call is for systems that enable them for every
-/// process. It must run first, because it does not affect memory that is already in use.
-fn use_small_pages() {
-    #[cfg(target_os = "linux")]
-    // If an old kernel does not support this, the broker still runs.
-    let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
 
 fn sapwood() -> ExitCode {

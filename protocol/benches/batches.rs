@@ -1,6 +1,5 @@
 //! Benchmarks for validating, checksumming, building and reading batches of small and large
 //! records.
-#![expect(missing_docs, reason = "criterion's macros make the functions")]
 
 use std::hint::black_box;
 

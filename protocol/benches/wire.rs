@@ -1,5 +1,4 @@
 //! Benchmarks for decoding produce requests and encoding fetch responses.
-#![expect(missing_docs, reason = "criterion's macros make the functions")]
 
 use std::hint::black_box;
 

@@ -1,5 +1,4 @@
-//! The numbers of Kafka's APIs and of our extensions. The list of the `kafka-protocol` crate lacks
-//! those of streams groups.
+//! The numbers of Kafka's APIs and of our extensions.
 
 macro_rules! keys {
     ($($name:ident = $key:literal,)*) => {

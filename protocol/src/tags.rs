@@ -22,8 +22,6 @@ pub(crate) const IMPERSONATION: i32 = 10_020;
 pub(crate) const MISSING_PERMISSION: i32 = 10_030;
 /// In an OffsetFetch request, where it is empty, and in each partition of the response.
 pub(crate) const COMMIT_TIME: i32 = 10_040;
-/// In a directory of a DescribeLogDirs response before version 5.
-pub(crate) const CORDON: i32 = 10_066;
 /// A topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic
 /// with that name.
 pub const MARKED_TOPIC: i32 = 10_070;

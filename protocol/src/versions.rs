@@ -4,10 +4,9 @@
 //! encoded, and the first *flexible* version (KIP-482: compact lengths, tagged fields, newer
 //! headers). A broker serves a subset of these versions, which its own list of APIs defines.
 //!
-//! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses,
-//! so it is wrong where the versions of requests differ. Rows marked `manual` include versions that
-//! the crate's codec lacks: their bodies are in `codec/manual`. Rows marked `layout` have structs
-//! of our own, with a derived codec. A test encodes and decodes every version of every row.
+//! The `kafka-protocol` crate has a similar table, but that table lacks the versions that Kafka 4.0
+//! has dropped. A row marked `manual` has a codec in a module of `codec`. Rows marked `layout` have
+//! structs of our own, with a derived codec. A test encodes and decodes every version of every row.
 //!
 //! After changing a row, run `protocol/generate-schemas` to update the validator.
 
@@ -24,8 +23,8 @@ macro_rules! with_apis {
             Fetch: FetchRequest => FetchResponse, 0..=18, flexible from 12, shared;
             ListOffsets: ListOffsetsRequest => ListOffsetsResponse, 0..=11, flexible from 6, manual;
             Metadata: MetadataRequest => MetadataResponse, 0..=13, flexible from 9, plain;
-            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 0..=10, flexible from 8, manual;
-            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 0..=10, flexible from 6, manual;
+            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 0..=10, flexible from 8, plain;
+            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 0..=10, flexible from 6, plain;
             FindCoordinator: FindCoordinatorRequest => FindCoordinatorResponse, 0..=6, flexible from 3, plain;
             JoinGroup: JoinGroupRequest => JoinGroupResponse, 0..=9, flexible from 6, plain;
             Heartbeat: HeartbeatRequest => HeartbeatResponse, 0..=4, flexible from 4, plain;
@@ -34,7 +33,7 @@ macro_rules! with_apis {
             DescribeGroups: DescribeGroupsRequest => DescribeGroupsResponse, 0..=6, flexible from 5, plain;
             ListGroups: ListGroupsRequest => ListGroupsResponse, 0..=5, flexible from 3, plain;
             SaslHandshake: SaslHandshakeRequest => SaslHandshakeResponse, 0..=1, flexible from NEVER, plain;
-            ApiVersions: ApiVersionsRequest => ApiVersionsResponse, 0..=5, flexible from 3, manual;
+            ApiVersions: ApiVersionsRequest => ApiVersionsResponse, 0..=5, flexible from 3, plain;
             CreateTopics: CreateTopicsRequest => CreateTopicsResponse, 0..=7, flexible from 5, plain;
             DeleteTopics: DeleteTopicsRequest => DeleteTopicsResponse, 0..=6, flexible from 4, plain;
             DeleteRecords: DeleteRecordsRequest => DeleteRecordsResponse, 0..=2, flexible from 2, plain;
@@ -43,7 +42,7 @@ macro_rules! with_apis {
             AddPartitionsToTxn: AddPartitionsToTxnRequest => AddPartitionsToTxnResponse, 0..=5, flexible from 3, plain;
             AddOffsetsToTxn: AddOffsetsToTxnRequest => AddOffsetsToTxnResponse, 0..=4, flexible from 3, plain;
             EndTxn: EndTxnRequest => EndTxnResponse, 0..=5, flexible from 3, plain;
-            WriteTxnMarkers: WriteTxnMarkersRequest => WriteTxnMarkersResponse, 1..=2, flexible from 1, manual;
+            WriteTxnMarkers: WriteTxnMarkersRequest => WriteTxnMarkersResponse, 1..=2, flexible from 1, plain;
             TxnOffsetCommit: TxnOffsetCommitRequest => TxnOffsetCommitResponse, 0..=5, flexible from 3, plain;
             DescribeAcls: DescribeAclsRequest => DescribeAclsResponse, 0..=3, flexible from 2, plain;
             CreateAcls: CreateAclsRequest => CreateAclsResponse, 0..=3, flexible from 2, plain;
@@ -51,14 +50,14 @@ macro_rules! with_apis {
             DescribeConfigs: DescribeConfigsRequest => DescribeConfigsResponse, 0..=4, flexible from 4, plain;
             AlterConfigs: AlterConfigsRequest => AlterConfigsResponse, 0..=2, flexible from 2, plain;
             AlterReplicaLogDirs: AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 0..=2, flexible from 2, plain;
-            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 0..=5, flexible from 2, manual;
+            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 0..=5, flexible from 2, plain;
             SaslAuthenticate: SaslAuthenticateRequest => SaslAuthenticateResponse, 0..=2, flexible from 2, plain;
             CreatePartitions: CreatePartitionsRequest => CreatePartitionsResponse, 0..=3, flexible from 2, plain;
             CreateDelegationToken: CreateDelegationTokenRequest => CreateDelegationTokenResponse, 0..=3, flexible from 2, plain;
             RenewDelegationToken: RenewDelegationTokenRequest => RenewDelegationTokenResponse, 0..=2, flexible from 2, plain;
             ExpireDelegationToken: ExpireDelegationTokenRequest => ExpireDelegationTokenResponse, 0..=2, flexible from 2, plain;
             DescribeDelegationToken: DescribeDelegationTokenRequest => DescribeDelegationTokenResponse, 0..=3, flexible from 2, plain;
-            DeleteGroups: DeleteGroupsRequest => DeleteGroupsResponse, 0..=3, flexible from 2, manual;
+            DeleteGroups: DeleteGroupsRequest => DeleteGroupsResponse, 0..=3, flexible from 2, plain;
             ElectLeaders: ElectLeadersRequest => ElectLeadersResponse, 0..=2, flexible from 2, plain;
             IncrementalAlterConfigs: IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse, 0..=1, flexible from 1, plain;
             AlterPartitionReassignments: AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse, 0..=1, flexible from 0, plain;
@@ -191,9 +190,8 @@ mod tests {
     #[test]
     fn header_versions_match_those_of_the_crate() {
         for (key, versions) in SUPPORTED {
-            let Ok(theirs) = kafka_protocol::messages::ApiKey::try_from(*key as i16) else {
-                continue;
-            };
+            let theirs =
+                kafka_protocol::messages::ApiKey::try_from(*key as i16).expect("a known key");
             for version in versions.clone() {
                 assert_eq!(
                     theirs.request_header_version(version),

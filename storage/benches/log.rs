@@ -3,8 +3,6 @@
 //! Run with `cargo bench -p sapwood-storage`. The figures in the documentation come from here. The
 //! logs are written below `TMPDIR`: point it at the disk to be measured.
 
-#![expect(missing_docs, reason = "criterion's macro creates a public function")]
-
 use std::hint::black_box;
 use std::path::Path;
 

@@ -5,7 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
+use rcgen::{
+    BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    date_time_ymd,
+};
 use tempfile::TempDir;
 
 use crate::process::wait;
@@ -23,6 +26,8 @@ impl Authority {
         let dir = TempDir::new().context("a directory for certificates")?;
         let mut params = params(name, &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        // Python 3.13 and later require this, and the identifier in `params` (RFC 5280).
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate()?;
         fs::write(dir.path().join("ca.pem"), params.self_signed(&key)?.pem())?;
         Ok(Self { dir, issuer: Issuer::new(params, key) })
@@ -69,6 +74,7 @@ fn params(name: &str, hosts: &[&str]) -> Result<CertificateParams> {
     let mut params =
         CertificateParams::new(hosts.iter().map(ToString::to_string).collect::<Vec<_>>())?;
     params.distinguished_name.push(DnType::CommonName, name);
+    params.use_authority_key_identifier_extension = true;
     Ok(params)
 }
 

@@ -6,7 +6,8 @@ use jiff::tz::TimeZone;
 /// Formats a wall-clock time. The pattern letters y, M, d, H, m, s and S are supported; all other
 /// characters are copied.
 pub(super) fn format(pattern: &str, ms: i64) -> String {
-    let at = Timestamp::from_millisecond(ms).unwrap_or_default().to_zoned(TimeZone::system());
+    let at =
+        Timestamp::from_millisecond(ms).unwrap_or_default().to_zoned_datetime(TimeZone::system());
     let mut text = String::new();
     let mut rest = pattern;
     while let Some(letter) = rest.chars().next() {

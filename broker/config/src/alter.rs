@@ -264,7 +264,7 @@ fn combined(list: &str, operation: ConfigOperation, value: &str) -> String {
         ConfigOperation::Subtract => members(value).collect(),
         _ => BTreeSet::new(),
     };
-    let added = Some(value).filter(|_| operation == ConfigOperation::Append);
+    let added = (operation == ConfigOperation::Append).then_some(value);
     let all = members(list).chain(added.into_iter().flat_map(members));
     all.filter(|member| left_out.insert(member)).collect::<Vec<_>>().join(",")
 }

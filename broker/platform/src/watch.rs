@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
 use std::task::{Context, Poll, Waker};
 
-use parking_lot::{RwLock, RwLockReadGuard};
+use parking_lot::{RecursiveRwLock, RecursiveRwLockReadGuard};
 
 use super::shared_mutex::{self, SharedMutex};
 
@@ -37,7 +37,7 @@ pub struct Closed;
 #[derive(Debug)]
 struct Channel<T> {
     /// Must be locked before `state` if both are needed.
-    value: RwLock<T>,
+    value: RecursiveRwLock<T>,
     state: SharedMutex<State>,
     /// The number of times that the waiting receivers were woken. It changes only while `state` is
     /// locked.
@@ -74,9 +74,9 @@ impl<T> Channel<T> {
     }
 
     /// Returns the value. A thread may hold several of these guards.
-    fn read(&self) -> RwLockReadGuard<'_, T> {
+    fn read(&self) -> RecursiveRwLockReadGuard<'_, T> {
         shared_mutex::count();
-        self.value.read_recursive()
+        self.value.read()
     }
 
     /// Takes the wakers of the waiting receivers. The caller uses them once it has released its
@@ -91,7 +91,11 @@ impl<T> Sender<T> {
     /// Creates a channel without receivers.
     pub fn new(value: T) -> Self {
         let state = SharedMutex::new(State { senders: 1, ..State::default() });
-        Self(Arc::new(Channel { value: RwLock::new(value), state, generation: AtomicU64::new(0) }))
+        Self(Arc::new(Channel {
+            value: RecursiveRwLock::new(value),
+            state,
+            generation: AtomicU64::new(0),
+        }))
     }
 
     /// Creates a receiver. The current value counts as seen.
@@ -105,7 +109,7 @@ impl<T> Sender<T> {
     }
 
     /// Returns the current value.
-    pub fn borrow(&self) -> RwLockReadGuard<'_, T> {
+    pub fn borrow(&self) -> RecursiveRwLockReadGuard<'_, T> {
         self.0.read()
     }
 
@@ -174,7 +178,7 @@ impl<T> Receiver<T> {
     pub async fn wait_for(
         &mut self,
         mut is_wanted: impl FnMut(&T) -> bool,
-    ) -> Result<RwLockReadGuard<'_, T>, Closed> {
+    ) -> Result<RecursiveRwLockReadGuard<'_, T>, Closed> {
         while !is_wanted(&self.borrow_and_update()) {
             self.changed().await?;
         }
@@ -182,12 +186,12 @@ impl<T> Receiver<T> {
     }
 
     /// Returns the current value.
-    pub fn borrow(&self) -> RwLockReadGuard<'_, T> {
+    pub fn borrow(&self) -> RecursiveRwLockReadGuard<'_, T> {
         self.channel.read()
     }
 
     /// Returns the current value, and marks it as seen.
-    pub fn borrow_and_update(&mut self) -> RwLockReadGuard<'_, T> {
+    pub fn borrow_and_update(&mut self) -> RecursiveRwLockReadGuard<'_, T> {
         let value = self.channel.read();
         // Senders cannot change the value while it is locked.
         self.seen = self.channel.state.lock().version;

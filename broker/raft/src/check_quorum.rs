@@ -21,14 +21,10 @@ use super::failure_detector::FailureDetector;
 use super::message::{Message, Submit};
 use super::network::MessageClass;
 use super::quorum::{QuorumInfo, ReplicaInfo};
-use super::start::ELECTION_MS;
 use super::state_machine::Raft;
 
 /// The number of calls and checks in a session timeout.
 const CHECKS: u32 = 12;
-
-/// The time after a leader's message in which no election can be due.
-const TICK_PAUSE: Duration = Duration::from_millis(ELECTION_MS.0 * 3 / 4);
 
 /// The times at which other nodes last reached this one. Clones share their state.
 #[derive(Clone, Debug, Default)]
@@ -42,8 +38,6 @@ struct Times {
     reset: Option<Instant>,
     /// The arrival of the last heartbeat of a broker, since `reset`.
     heartbeat: Option<Instant>,
-    /// The arrival of the last message from a leader that Raft has accepted.
-    leader: Option<Instant>,
 }
 
 impl Contact {
@@ -56,20 +50,6 @@ impl Contact {
         if matches!(message, Message::Submit(Submit { request: Request::Heartbeat(_), .. })) {
             times.heartbeat = Some(Instant::now());
         }
-    }
-
-    /// Records that Raft has accepted a leader's message, which arrived at this time. A deposed
-    /// leader must not count.
-    pub(crate) fn record_leader(&self, arrived: Instant) {
-        let mut times = self.0.lock();
-        times.leader = times.leader.max(Some(arrived));
-    }
-
-    /// Returns the time for which a follower needs no ticks, since their only use for it is to
-    /// start an election.
-    pub(crate) fn tick_pause(&self) -> Option<Duration> {
-        let arrived = self.0.lock().leader?;
-        TICK_PAUSE.checked_sub(arrived.elapsed()).filter(|left| !left.is_zero())
     }
 
     /// Returns whether a majority has reached this leader within the last two check intervals.
@@ -174,21 +154,5 @@ impl Contact {
                 () = call_and_pause => {}
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_follower_pauses_its_ticks_after_a_message_but_resumes_before_an_election_is_due() {
-        let contact = Contact::default();
-        let arrived = Instant::now();
-        assert_eq!(contact.tick_pause(), None);
-        contact.record_leader(arrived);
-        sleep(contact.tick_pause().expect("the ticks are paused")).await;
-        assert_eq!(contact.tick_pause(), None);
-        assert!(arrived.elapsed() < Duration::from_millis(ELECTION_MS.0));
     }
 }

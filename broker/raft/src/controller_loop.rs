@@ -64,8 +64,6 @@ pub(crate) struct ControllerLoop {
     last_leader_contact: LastLeaderContact,
     /// True if there are other members, so that heartbeats and elections are needed.
     has_peers: bool,
-    /// True if Raft's timer runs.
-    is_ticking: bool,
     /// True if this node leads and a change of voters is in progress.
     is_changing: bool,
     /// The current commit.
@@ -149,7 +147,6 @@ impl ControllerLoop {
             previous_leader: None,
             last_leader_contact,
             has_peers: false,
-            is_ticking: false,
             is_changing: false,
             committing: None,
             snapshots: SnapshotSchedule::new(options.snapshot_bytes),
@@ -198,8 +195,7 @@ impl ControllerLoop {
             self.handle_metrics(&seen).await?;
             self.propose();
             self.send_answers();
-            let tick_pause = self.update_ticking(seen.state);
-            let wake = self.until_wake().min(tick_pause.unwrap_or(Duration::MAX));
+            let wake = self.until_wake();
             tokio::select! {
                 biased;
                 // The host was shut down or dropped.
@@ -250,6 +246,7 @@ impl ControllerLoop {
         if self.has_peers != has_peers {
             self.has_peers = has_peers;
             let timers = self.components.raft.runtime_config();
+            timers.tick(has_peers);
             timers.heartbeat(has_peers);
             timers.elect(has_peers);
             self.watch_disk();
@@ -273,19 +270,6 @@ impl ControllerLoop {
             }
         }
         self.snapshot_and_purge(metrics).await
-    }
-
-    /// Runs Raft's timer, which ticks twenty times a second, only while it may have work. Returns
-    /// the time until it may be needed again.
-    fn update_ticking(&mut self, state: ServerState) -> Option<Duration> {
-        let follows = matches!(state, ServerState::Follower | ServerState::Learner);
-        let tick_pause = if follows { self.components.contact.tick_pause() } else { None };
-        let is_ticking = self.has_peers && tick_pause.is_none();
-        if self.is_ticking != is_ticking {
-            self.is_ticking = is_ticking;
-            self.components.raft.runtime_config().tick(is_ticking);
-        }
-        tick_pause
     }
 
     /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.

@@ -80,7 +80,7 @@ impl RaftHost {
             return self.check_cluster(&me, options, answers).await;
         }
         let mut last_logged = String::new();
-        let mut veto = Some(veto).filter(|_| self.local.adopted().is_none());
+        let mut veto = self.local.adopted().is_none().then_some(veto);
         loop {
             match next_step(&me, self.local.adopted(), options, &answers) {
                 DiscoveryStep::Create(initial_voters) => {

@@ -41,7 +41,7 @@ fn at(index: u64) -> LogId {
     log_id(3, me(), index)
 }
 
-fn entry(index: u64, payload: EntryPayload<Batch, DirectoryId, Member>) -> Entry {
+fn entry(index: u64, payload: EntryPayload<Batch, Membership>) -> Entry {
     Entry { log_id: at(index), payload }
 }
 
@@ -58,7 +58,7 @@ fn membership() -> Membership {
         .expect("the voter is a member")
 }
 
-fn records() -> EntryPayload<Batch, DirectoryId, Member> {
+fn records() -> EntryPayload<Batch, Membership> {
     let mut records = Vec::new();
     framing::encode(&without_newer_records(one_of_each()), MetadataVersion::FIRST, &mut records);
     EntryPayload::Normal(Batch { records: records.into() })

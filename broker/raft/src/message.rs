@@ -16,9 +16,7 @@ use std::sync::Arc;
 use engine::controller::{Reply, Request, SubmitError};
 use engine::metadata::codec::{CodecError, Field, Reader, enums, structs};
 use engine::metadata::{Endpoint, KnownFeature};
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest, VoteResponse};
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
@@ -178,13 +176,24 @@ pub(crate) struct SnapshotChunk {
     pub(crate) is_last: bool,
 }
 
+/// A follower's answer to entries. It has no log ids, because the leader knows what it has sent.
+#[derive(Clone, Debug)]
+pub(crate) enum AppendOutcome {
+    /// All entries are on the follower's disk.
+    Success,
+    /// The follower lacks the entry that precedes them.
+    Conflict,
+    /// The follower has this vote, which is newer than the sender's.
+    HigherVote(Vote),
+}
+
 /// The answer to a [`Message`].
 #[derive(Clone, Debug)]
 pub(crate) enum Response {
     /// To `Vote` and `PreVote`.
     Voted(VoteResponse<Types>),
     /// To `Append`.
-    Appended(AppendEntriesResponse<Types>),
+    Appended(AppendOutcome),
     /// To `SnapshotChunk`: send the next chunk. To `Join`, `Leave` and `Confirm`: done.
     Accepted,
     /// To `Join`: the node has the log, but does not vote yet, for this reason.
@@ -254,16 +263,15 @@ enums! {
         12 => ConfirmedState(it),
         13 => ClockOffsets(it),
     }
-    AppendEntriesResponse<Types> via Openraft: "unknown append response" {
+    AppendOutcome: "unknown append response" {
         0 => Success,
-        1 => PartialSuccess(it),
         2 => Conflict,
         3 => HigherVote(it),
     }
 }
 
 structs! {
-    VoteRequest<Types> via Openraft { vote, last_log_id, leadership_transfer }
+    VoteRequest<Types> via Openraft { vote, last_log_id, leadership_transfer_from }
     VoteResponse<Types> via Openraft { vote, vote_granted, last_log_id }
     AppendEntriesRequest<Types> via Openraft { vote, prev_log_id, leader_commit, entries }
     SnapshotMeta via Openraft { last_log_id, last_membership }
@@ -441,10 +449,9 @@ mod tests {
         }
         let answers = [
             Response::Voted(VoteResponse::new(vote, Some(last), true)),
-            Response::Appended(AppendEntriesResponse::Success),
-            Response::Appended(AppendEntriesResponse::PartialSuccess(Some(last))),
-            Response::Appended(AppendEntriesResponse::Conflict),
-            Response::Appended(AppendEntriesResponse::HigherVote(vote)),
+            Response::Appended(AppendOutcome::Success),
+            Response::Appended(AppendOutcome::Conflict),
+            Response::Appended(AppendOutcome::HigherVote(vote)),
             Response::Accepted,
             Response::Installed(vote),
             Response::Campaigning,

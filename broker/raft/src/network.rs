@@ -16,7 +16,7 @@ use futures::future::{BoxFuture, Either, join, select};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
@@ -28,7 +28,7 @@ use tokio::time::timeout;
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
 use super::mailboxes::Mailboxes;
-use super::message::{Confirmation, Message, Response, SnapshotChunk};
+use super::message::{AppendOutcome, Confirmation, Message, Response, SnapshotChunk};
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::types::{DurableState, LogId, Member, Types, Vote};
 use super::writer::Writer;
@@ -232,22 +232,26 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let wait = if request.entries.is_empty() { option.soft_ttl() } else { APPEND_WAIT_MAX };
         let vote = request.vote;
         let last = request.entries.last().map(|entry| entry.log_id);
-        let last = last.or(request.prev_log_id);
+        let previous = request.prev_log_id;
+        let last = last.or(previous);
         let message = Message::Append(request);
         let (answer, reported) = join(self.call(&message, wait), self.confirm(wait)).await;
         self.reported = reported;
         match answer? {
-            Response::Appended(answer) => {
-                match answer {
-                    AppendEntriesResponse::Success => self.record(&vote, last),
-                    AppendEntriesResponse::PartialSuccess(last) => self.record(&vote, last),
-                    AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => {}
-                }
-                Ok(answer)
+            Response::Appended(AppendOutcome::Success) => {
+                self.record(&vote, last);
+                Ok(Ok(last))
+            }
+            // Entries from the start of the log have no predecessor, and so cannot conflict.
+            Response::Appended(AppendOutcome::Conflict) if let Some(log_id) = previous => {
+                Ok(Err(AppendError::Conflict { log_id, hint: None }))
+            }
+            Response::Appended(AppendOutcome::HigherVote(higher)) => {
+                Ok(Err(AppendError::HigherVote(higher)))
             }
             other => Err(unexpected(&other).into()),
         }

@@ -8,7 +8,7 @@ use engine::machine::Instant;
 use engine::metadata::{Endpoint, Image, KnownFeature};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest};
+use openraft::raft::{AppendError, TransferLeaderRequest};
 use parking_lot::Mutex;
 use platform::{Clock, watch};
 use protocol::ids::NodeId;
@@ -23,8 +23,8 @@ use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
 use super::membership::Members;
 use super::message::{
-    Confirmation, Fetch, LastKnownState, Message, NodeInfo, Response, SnapshotChunk, Submit,
-    Submitted,
+    AppendOutcome, Confirmation, Fetch, LastKnownState, Message, NodeInfo, Response, SnapshotChunk,
+    Submit, Submitted,
 };
 use super::options::{Deps, RaftOptions};
 use super::quorum::QuorumInfo;
@@ -250,12 +250,12 @@ impl Receiver {
             }
             Message::Append(request) => {
                 *self.last_leader_contact.lock() = Some(self.clock.instant());
-                let arrived = tokio::time::Instant::now();
-                let response = raft.append_entries(request).await.map_err(error_text)?;
-                if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-                    self.contact.record_leader(arrived);
-                }
-                Response::Appended(response)
+                let outcome = match raft.append_entries(request).await.map_err(error_text)? {
+                    Ok(_) => AppendOutcome::Success,
+                    Err(AppendError::Conflict { .. }) => AppendOutcome::Conflict,
+                    Err(AppendError::HigherVote(vote)) => AppendOutcome::HigherVote(vote),
+                };
+                Response::Appended(outcome)
             }
             Message::SnapshotChunk(chunk) => self.receive_chunk(chunk).await?,
             Message::Submit(Submit { request, wait_ms }) => {

@@ -28,10 +28,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use engine::metadata::codec::{CodecError, Field, Reader};
 use engine::metadata::{Image, Record, framing};
 use parking_lot::Mutex;
-use storage::dir::DirectoryId;
 use storage::disk::{self, AnyDisk, Disk, DiskFile, OpenMode};
 
-use super::types::{LeaderId, LogId, Member, SnapshotMeta, StoredMembership};
+use super::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
 const MAGIC: u32 = u32::from_be_bytes(*b"SWMS");
 const VERSION: u8 = 0;
@@ -39,7 +38,7 @@ const SUFFIX: &str = ".checkpoint";
 const UNFINISHED: &str = ".unfinished";
 
 /// A snapshot as passed to and from openraft.
-pub(crate) type Snapshot = openraft::Snapshot<LeaderId, DirectoryId, Member, SnapshotBytes>;
+pub(crate) type Snapshot = openraft::Snapshot<LeaderId, Membership, SnapshotBytes>;
 
 /// The position of the newest snapshot on disk. openraft must not purge entries beyond it.
 pub(crate) type SavedPosition = Arc<Mutex<Option<SnapshotMeta>>>;
@@ -319,6 +318,7 @@ fn name(last: Option<&LogId>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use storage::dir::DirectoryId;
     use storage::disk::MemDisk;
 
     use super::*;

@@ -209,15 +209,15 @@ fn config() -> Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS.0,
         election_timeout_max: ELECTION_MS.1,
-        // The controller's loop enables these if there are other members. Without ticks, an idle
+        // The controller's loop enables these if there are other members. Without timers, an idle
         // broker uses no CPU.
         enable_tick: false,
         enable_heartbeat: false,
         enable_elect: false,
         // A node that was offline must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
-        // A restarted leader must begin a new term. A leader that continued in its old term could
-        // reuse the ids of entries that a power failure had removed from its log.
+        // A restarted leader must not stand for election at once: its disk may be stale, and that
+        // is checked after Raft has started.
         enable_leader_restore: Some(false),
         // Snapshots and purges are triggered by size in bytes, which openraft does not track.
         snapshot_policy: SnapshotPolicy::Never,

@@ -27,11 +27,11 @@ openraft::declare_raft_types!(
 pub(crate) type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, DirectoryId>;
 pub(crate) type LogId = openraft::LogId<LeaderId>;
 pub(crate) type Vote = openraft::Vote<LeaderId>;
-pub(crate) type Payload = openraft::EntryPayload<Batch, DirectoryId, Member>;
+pub(crate) type Payload = openraft::EntryPayload<Batch, Membership>;
 pub(crate) type Entry = openraft::Entry<LeaderId, Payload>;
 pub(crate) type Membership = openraft::Membership<DirectoryId, Member>;
-pub(crate) type StoredMembership = openraft::StoredMembership<LeaderId, DirectoryId, Member>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<LeaderId, DirectoryId, Member>;
+pub(crate) type StoredMembership = openraft::StoredMembership<LeaderId, Membership>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<LeaderId, Membership>;
 
 pub(crate) type Metrics = openraft::RaftMetrics<Types>;
 

@@ -2,7 +2,7 @@
 
 use openraft::async_runtime::watch::{self, RecvError, SendError, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};
-use parking_lot::RwLockReadGuard;
+use parking_lot::RecursiveRwLockReadGuard;
 use platform::watch::{Receiver, Sender, channel};
 
 /// Implements openraft's watch channel with the platform's channel.
@@ -12,7 +12,7 @@ pub(crate) struct Watch;
 impl watch::Watch for Watch {
     type Sender<T: OptionalSend + OptionalSync> = Sender<T>;
     type Receiver<T: OptionalSend + OptionalSync> = Receiver<T>;
-    type Ref<'a, T: OptionalSend + 'a> = RwLockReadGuard<'a, T>;
+    type Ref<'a, T: OptionalSend + 'a> = RecursiveRwLockReadGuard<'a, T>;
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (Sender<T>, Receiver<T>) {
         channel(init)
@@ -32,7 +32,7 @@ impl<T: OptionalSend + OptionalSync> WatchSender<Watch, T> for Sender<T> {
         Self::send_if_modified(self, modify)
     }
 
-    fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
+    fn borrow_watched(&self) -> RecursiveRwLockReadGuard<'_, T> {
         self.borrow()
     }
 
@@ -46,11 +46,11 @@ impl<T: OptionalSend + OptionalSync> WatchReceiver<Watch, T> for Receiver<T> {
         Self::changed(self).await.map_err(|_| RecvError(()))
     }
 
-    fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
+    fn borrow_watched(&self) -> RecursiveRwLockReadGuard<'_, T> {
         self.borrow()
     }
 
-    fn borrow_and_update(&mut self) -> RwLockReadGuard<'_, T> {
+    fn borrow_and_update(&mut self) -> RecursiveRwLockReadGuard<'_, T> {
         Self::borrow_and_update(self)
     }
 }

@@ -25,6 +25,9 @@ const SCARCE_INTERVAL: Duration = Duration::from_millis(20);
 /// `mi_option_purge_delay` in mimalloc.h: the milliseconds for which freed memory is kept.
 const PURGE_DELAY: c_int = 15;
 
+/// `mi_option_arena_purge_mult` in mimalloc.h: the factor of that delay for large blocks.
+const ARENA_PURGE_MULT: c_int = 24;
+
 #[expect(unsafe_code, reason = "no crate wraps these functions in a way that we can use")]
 // SAFETY: these are the signatures in mimalloc.h and unistd.h, and any thread may call them at any
 // time. An option is one aligned word, and either of its values is valid for a concurrent reader.
@@ -39,10 +42,12 @@ unsafe extern "C" {
 }
 
 /// Starts a thread that purges freed memory whenever the process has more than a quarter of
-/// `memory_bytes`. Above half of it, each thread purges what it frees. It does nothing on a system
-/// without `/proc`.
+/// `memory_bytes`. Above half of it, each thread purges what it frees. No thread is started on a
+/// system without `/proc`.
 #[expect(clippy::disallowed_methods, reason = "it must run even if all other threads are busy")]
 pub(super) fn purge_when_scarce(memory_bytes: usize) {
+    // With the default of 4, the memory of a burst would stay for four seconds.
+    mi_option_set(ARENA_PURGE_MULT, 1);
     // The file stays open, because the process may have no descriptor left when memory is scarce.
     let Ok(statm) = File::open(STATM) else { return };
     let purge = move || {
@@ -133,6 +138,7 @@ mod tests {
     fn freed_memory_is_purged_while_memory_is_scarce() {
         let earlier = freed_block();
         assert!(is_resident(earlier), "by default, the allocator keeps freed memory");
+        assert_eq!(mi_option_get(ARENA_PURGE_MULT), 4, "the option has kept its number");
 
         purge_when_scarce(0);
         wait_until("the earlier block is purged", || !is_resident(earlier));

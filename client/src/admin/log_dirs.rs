@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use protocol::clock_skew::ClockSkew;
-use protocol::cordon;
 use protocol::disk_saturation::DiskSaturation;
 use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
@@ -216,7 +215,7 @@ pub(super) fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogD
         usable_bytes: known(result.usable_bytes),
         saturation: DiskSaturation::of(&result.unknown_tagged_fields),
         growth: LogGrowth::of(&result.unknown_tagged_fields),
-        is_cordoned: cordon::is_cordoned(result),
+        is_cordoned: result.is_cordoned,
         partitions: topics.flatten().collect(),
     })
 }

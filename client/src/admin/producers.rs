@@ -148,19 +148,15 @@ impl Admin {
         topic_partition: &TopicPartition,
         transaction: TransactionInPartition,
     ) -> Result<(), Error> {
-        let topic = WritableTxnMarkerTopic {
-            name: text(&topic_partition.topic).into(),
-            partition_indexes: vec![topic_partition.partition.get()],
-            ..WritableTxnMarkerTopic::default()
-        };
-        let marker = WritableTxnMarker {
-            producer_id: messages::ProducerId(transaction.producer.get()),
-            producer_epoch: transaction.epoch.get(),
-            coordinator_epoch: transaction.coordinator_epoch,
-            transaction_result: false,
-            topics: vec![topic],
-            ..WritableTxnMarker::default()
-        };
+        let topic = WritableTxnMarkerTopic::default()
+            .with_name(text(&topic_partition.topic).into())
+            .with_partition_indexes(vec![topic_partition.partition.get()]);
+        let marker = WritableTxnMarker::default()
+            .with_producer_id(messages::ProducerId(transaction.producer.get()))
+            .with_producer_epoch(transaction.epoch.get())
+            .with_coordinator_epoch(transaction.coordinator_epoch)
+            .with_transaction_result(false)
+            .with_topics(vec![topic]);
         let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
         let response =
             self.cluster.node(leader, ConnectionType::Ordinary).await?.call(&request).await?;

@@ -127,8 +127,7 @@ pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, Error
 /// permissions of its login.
 pub(super) async fn impersonate(connection: &Connection) -> Result<(), Error> {
     let Some(user) = &connection.shared.options.impersonation else { return Ok(()) };
-    let request =
-        ApiVersionsRequest { unknown_tagged_fields: user.to_fields(), ..api_versions_request() };
+    let request = api_versions_request().with_unknown_tagged_fields(user.to_fields());
     let response = connection.call(&request).await?;
     let address = connection.address().clone();
     let is_denied = response.error_code == ErrorCode::ClusterAuthorizationFailed.code();

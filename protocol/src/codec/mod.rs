@@ -1,16 +1,15 @@
 //! Encodes and decodes messages: frames with a header and a body.
 //!
 //! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and
-//! copies nothing, but trusts its input: it reserves memory for as many elements as a peer
-//! declares. So each body must pass the [`validator`] before it is decoded. The `manual` module
-//! implements the versions that are too new for the crate. Versions that are too old are
-//! translated.
+//! copies nothing, but does not limit what a message decodes into. So each body must pass the
+//! [`validator`] before it is decoded. Versions that are too old for the crate are translated,
+//! except ListOffsets 0, whose shape differs.
 //!
 //! Decoded strings and records share the frame's memory. Copy a string that outlives its request,
 //! because it would keep the whole frame alive.
 
 pub mod chunks;
-mod manual;
+mod list_offsets;
 mod shared;
 
 use std::marker::PhantomData;
@@ -19,7 +18,7 @@ use bytes::{Buf, BufMut, Bytes};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 pub use chunks::{ChunkWriter, Chunks};
-pub use manual::offsets_max;
+pub use list_offsets::offsets_max;
 
 use crate::denial::MissingPermission;
 use crate::frame::SIZE_LEN;
@@ -89,20 +88,19 @@ fn write_by_crate<T: Encodable + ApiBody>(
 
 const UNTRANSLATABLE: &str = "the body cannot be translated to another version";
 
-/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` use
-/// the same format as `$last`.
+/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec.
 macro_rules! crate_codec {
-    ($(up to $last:expr)?) => {
+    () => {
         fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-            read_by_crate(body, version $(.min($last))?)
+            read_by_crate(body, version)
         }
 
         fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-            write_by_crate(self, out, version $(.min($last))?)
+            write_by_crate(self, out, version)
         }
     };
 }
-pub(crate) use crate_codec;
+use crate_codec;
 
 /// Implements [`Wire::read`] and [`Wire::write`] for a struct that
 /// [`layouts`](crate::layout::layouts) has declared.

@@ -39,7 +39,7 @@ impl Wire for ShareFetchRequest {
 }
 
 impl Wire for ShareFetchResponse {
-    crate_codec!(up to 1);
+    crate_codec!();
 
     fn shared(&self) -> Vec<Bytes> {
         let partitions = self.responses.iter().flat_map(|topic| &topic.partitions);

@@ -1,7 +1,7 @@
 //! The validator, which rejects message bodies whose declared lengths and counts are impossible.
 //!
-//! The codec reserves memory for as many elements as a peer declares: an eight-byte Metadata
-//! request can make it try to allocate 150 GB (Kafka had the same bug, CVE-2022-34917). So the
+//! The codec reserves memory for as many elements as a peer declares, up to one for each remaining
+//! byte, which can be a hundred times the frame (compare Kafka's CVE-2022-34917). So the
 //! validator checks each body against its *schema* before the codec decodes it. It checks that
 //! lengths and counts do not exceed the remaining data, that only nullable fields are null, that
 //! text is UTF-8, and that tagged fields have their declared length. A body that passes can always

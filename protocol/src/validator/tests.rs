@@ -69,12 +69,10 @@ fn generated_bodies_round_trip() {
                 let mut rest = Bytes::from(sample.clone());
                 let message = B::read(&mut rest, version).unwrap_or_else(|e| panic!("{what}: {e}"));
                 assert!(rest.is_empty(), "{what}: {} bytes are left of {message:?}", rest.len());
-                // Some fields are dropped on purpose: see codec/manual/describe_log_dirs.rs and
-                // list_offsets.rs. OffsetCommit 1 has a commit time, which later versions lack.
-                let drops_a_field =
-                    (B::KEY == ApiKey::DescribeLogDirs && !B::IS_REQUEST && version == 5)
-                        || (B::KEY == ApiKey::ListOffsets && version == 0)
-                        || (B::KEY == ApiKey::OffsetCommit && B::IS_REQUEST && version == 1);
+                // Some fields are dropped on purpose: see codec/list_offsets.rs. OffsetCommit 1 has
+                // a commit time, which later versions lack.
+                let drops_a_field = (B::KEY == ApiKey::ListOffsets && version == 0)
+                    || (B::KEY == ApiKey::OffsetCommit && B::IS_REQUEST && version == 1);
                 if !drops_a_field {
                     assert_eq!(encoded(&message, version), sample, "{what}: {message:?}");
                 }

@@ -1,6 +1,6 @@
 module sapwood/peers/franz-go-sr
 
-go 1.26.0
+go 1.27
 
 require (
 	github.com/bufbuild/protocompile v0.14.1

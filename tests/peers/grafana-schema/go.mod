@@ -1,5 +1,5 @@
 module sapwood/peers/grafana-schema
 
-go 1.25
+go 1.27
 
 require github.com/grafana/grafana-foundation-sdk/go v0.0.22

@@ -1,6 +1,6 @@
 module sapwood/peers/kafka-go
 
-go 1.25
+go 1.27
 
 require github.com/segmentio/kafka-go v0.4.51
 

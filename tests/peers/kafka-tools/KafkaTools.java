@@ -9,6 +9,12 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.locks.LockSupport;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
+import java.util.logging.StreamHandler;
 import org.apache.kafka.common.utils.internals.Exit;
 
 /**
@@ -24,6 +30,7 @@ public final class KafkaTools {
     private static final class Capture {
         final ByteArrayOutputStream out = new ByteArrayOutputStream();
         final ByteArrayOutputStream err = new ByteArrayOutputStream();
+        final CountDownLatch stopped = new CountDownLatch(1);
         private Integer code;
         private byte[] outAtEnd;
         private byte[] errAtEnd;
@@ -46,39 +53,41 @@ public final class KafkaTools {
     }
 
     /** The output of the running tool, or null between two commands. */
-    private static Capture running;
+    private static volatile Capture running;
+
+    /** The JDK logs each call of {@code System.exit} here. The field keeps the logger, and so its handler, alive. */
+    private static final Logger EXITS = Logger.getLogger("java.lang.Runtime");
 
     /**
-     * Some tools use libraries that bypass Kafka's exit procedures and call {@code System.exit}. Catching these calls requires a
-     * security manager, which newer versions of Java no longer have.
+     * Some tools use libraries that bypass Kafka's exit procedures and call {@code System.exit}. The JDK logs such a call
+     * before it begins to shut down, so a handler that never returns stops the tool and spares the JVM.
      */
-    @SuppressWarnings("removal")
-    private static void hearOfExits() {
-        java.security.Policy.setPolicy(
-                new java.security.Policy() {
+    private static void interceptExits() throws ReflectiveOperationException {
+        // The logging's own shutdown hook removes all handlers, so it must not run after the first tool.
+        runShutdownHooks();
+        EXITS.setLevel(Level.FINE);
+        EXITS.setUseParentHandlers(false);
+        EXITS.addHandler(
+                new StreamHandler() {
                     @Override
-                    public boolean implies(
-                            java.security.ProtectionDomain domain, java.security.Permission permission) {
-                        return true;
-                    }
-                });
-        System.setSecurityManager(
-                new SecurityManager() {
-                    @Override
-                    public void checkExit(int code) {
-                        if (running != null) {
-                            running.end(code);
-                            throw new Ended();
+                    public void publish(LogRecord record) {
+                        Capture capture = running;
+                        if (capture == null) {
+                            return;
+                        }
+                        // The message is "Runtime.exit() called with status: 1".
+                        String message = record.getMessage();
+                        capture.end(Integer.parseInt(message.substring(message.lastIndexOf(' ') + 1)));
+                        capture.stopped.countDown();
+                        while (true) {
+                            LockSupport.park();
                         }
                     }
-
-                    @Override
-                    public void checkPermission(java.security.Permission permission) {}
                 });
     }
 
     public static void main(String[] args) throws Exception {
-        hearOfExits();
+        interceptExits();
         PrintStream answers = System.out;
         BufferedReader commands =
                 new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
@@ -103,7 +112,7 @@ public final class KafkaTools {
         }
     }
 
-    private static String run(String[] words) {
+    private static String run(String[] words) throws InterruptedException {
         Capture capture = new Capture();
         running = capture;
         PrintStream out = System.out;
@@ -116,6 +125,16 @@ public final class KafkaTools {
         };
         Exit.setExitProcedure(end);
         Exit.setHaltProcedure(end);
+        // A thread of its own, because a call of System.exit never returns.
+        Thread.ofPlatform().name("main").start(() -> callMain(words, capture));
+        capture.stopped.await();
+        running = null;
+        System.setOut(out);
+        System.setErr(err);
+        return capture.told();
+    }
+
+    private static void callMain(String[] words, Capture capture) {
         try {
             Class.forName(words[0])
                     .getMethod("main", String[].class)
@@ -131,10 +150,7 @@ public final class KafkaTools {
             missing.printStackTrace();
             capture.end(1);
         } finally {
-            running = null;
-            System.setOut(out);
-            System.setErr(err);
+            capture.stopped.countDown();
         }
-        return capture.told();
     }
 }

@@ -1,6 +1,6 @@
 module sapwood/peers/old-sarama
 
-go 1.26.0
+go 1.27
 
 require github.com/Shopify/sarama v1.12.0
 

@@ -23,8 +23,8 @@ pub fn jars() -> Result<PathBuf> {
             &format!("org.apache.kafka:kafka_2.13:{VERSION}"),
             &format!("org.apache.kafka:kafka-tools:{VERSION}"),
             &format!("org.apache.kafka:kafka-clients:{VERSION}"),
-            "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4",
-            "org.apache.logging.log4j:log4j-core:2.25.4",
+            "org.apache.logging.log4j:log4j-slf4j-impl:2.26.1",
+            "org.apache.logging.log4j:log4j-core:2.26.1",
         ],
     )
 }

@@ -27,7 +27,7 @@ pub struct Azurite {
 impl Azurite {
     /// Starts the server, and creates the container.
     pub fn start() -> Result<Self> {
-        let installed = node_modules("azurite", &["azurite@3.35.0"])?;
+        let installed = node_modules("azurite", &["azurite@3.38.0"])?;
         let dir = TempDir::new()?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         let mut command = Command::new("node");

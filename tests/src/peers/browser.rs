@@ -36,7 +36,7 @@ const PACKAGES: [&str; 25] = [
 ];
 
 /// Playwright drives the browser, and axe checks accessibility.
-const SCRIPTS: [&str; 2] = ["playwright-core@1.65.1", "@axe-core/playwright@4.14.0"];
+const SCRIPTS: [&str; 2] = ["playwright-core@1.66.1", "@axe-core/playwright@4.14.1"];
 
 /// A command that runs this script from `tests/peers/node`, with the browser's path in `CHROMIUM`.
 pub fn browser_script(script: &str) -> Result<Command> {

@@ -60,7 +60,7 @@ impl Carbon {
         )?;
         let schemas = "[all]\npattern = .*\nretentions = 1s:1h\n";
         fs::write(dir.path().join("conf/storage-schemas.conf"), schemas)?;
-        let mut command = python(&root, "usr/bin/carbon-cache");
+        let mut command = python(&root, "usr/bin/carbon-cache")?;
         command.arg(format!("--config={}", config.display())).args([
             "--debug",
             "--nodaemon",
@@ -88,15 +88,16 @@ impl Carbon {
         if !file.exists() {
             return Ok(Vec::new());
         }
-        let mut fetch = python(&self.root, "usr/bin/whisper-fetch");
+        let mut fetch = python(&self.root, "usr/bin/whisper-fetch")?;
         let output = run_checked("whisper-fetch", fetch.arg(file).arg("--drop=nulls"), LIMIT)?;
         let values = output.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok());
         Ok(values.collect())
     }
 }
 
-fn python(root: &Root, script: &str) -> Command {
-    let mut python = Command::new("python3");
+/// Debian 12 has built these packages for Python 3.11.
+fn python(root: &Root, script: &str) -> Result<Command> {
+    let mut python = Command::new(super::conda::old_python()?);
     python.arg(root.path(script)).env("PYTHONPATH", root.path("usr/lib/python3/dist-packages"));
-    python
+    Ok(python)
 }

@@ -1,7 +1,7 @@
 //! Installs the packages of each peer (a real client or tool) with the package manager of its
 //! language.
 
-use super::install;
+use super::{conda, install};
 use crate::process::{run_checked, workspace};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,21 @@ pub(super) const LIMIT: Duration = Duration::from_secs(1200);
 
 /// Installs these packages (`name==version`), and returns a directory for `PYTHONPATH`.
 pub fn python_packages(name: &str, packages: &[&str]) -> Result<PathBuf> {
+    pip_install(Path::new("python3"), name, packages)
+}
+
+/// Installs these packages for Python 3.11, and returns a command that runs that version with them.
+pub fn old_python_with(name: &str, packages: &[&str]) -> Result<Command> {
+    let interpreter = conda::old_python()?;
+    let installed = pip_install(&interpreter, &format!("{name}-python-3.11"), packages)?;
+    let mut python = Command::new(interpreter);
+    python.env("PYTHONPATH", installed);
+    Ok(python)
+}
+
+fn pip_install(interpreter: &Path, name: &str, packages: &[&str]) -> Result<PathBuf> {
     install::once(name, &packages.join(" "), |dir| {
-        let mut pip = Command::new("python3");
+        let mut pip = Command::new(interpreter);
         pip.args(["-m", "pip", "install", "--quiet", "--no-cache-dir", "--target"])
             .arg(dir)
             .args(packages);
@@ -128,9 +141,10 @@ pub fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Resul
     let files = java_files(&source).context("list the Java sources")?;
     let recipe: String = files.iter().filter_map(|file| fs::read_to_string(file).ok()).collect();
     let classes = install::once(&format!("{name}-{class}"), &recipe, |dir| {
+        // Old releases of clients run on Java 17: see `conda::old_java`.
         let mut javac = Command::new("javac");
         javac
-            .args(["-J-XX:TieredStopAtLevel=1", "-Xlint:-options", "--release", "17", "-cp"])
+            .args(["-J-XX:TieredStopAtLevel=1", "--release", "17", "-cp"])
             .arg(format!("{}/*", jars.display()));
         javac.arg("-sourcepath").arg(&source).arg("-d").arg(dir);
         run_checked("javac", javac.arg(source.join(format!("{class}.java"))), LIMIT).map(drop)

@@ -21,3 +21,14 @@ pub fn environment(name: &str, packages: &[&str]) -> Result<PathBuf> {
     };
     Ok(install::once(name, &packages.join(" "), create)?.join("environment"))
 }
+
+/// Returns Python 3.11, with pip, for old clients that do not run on the current version.
+pub(super) fn old_python() -> Result<PathBuf> {
+    Ok(environment("python-3.11", &["python=3.11", "pip"])?.join("bin/python"))
+}
+
+/// Returns Java 17. Kafka before 3.9.1 and Spark call `Subject.getSubject`, which always fails since
+/// Java 24 (JEP 486).
+pub(super) fn old_java() -> Result<PathBuf> {
+    Ok(environment("java-17", &["openjdk=17"])?.join("bin/java"))
+}

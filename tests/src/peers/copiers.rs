@@ -36,7 +36,7 @@ pub struct Copiers {
 impl Copiers {
     /// Installs the client. The copiers connect to the brokers at `bootstrap`.
     pub fn of(bootstrap: String) -> Result<Self> {
-        let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.1"])?;
+        let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.2"])?;
         let other = None;
         let dir = tempfile::tempdir()?;
         let running = Vec::new();

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(300);
 /// librdkafka's Python client, as most services use it.
-pub(super) const PACKAGE: &str = "confluent-kafka==2.16.1";
+pub(super) const PACKAGE: &str = "confluent-kafka==2.16.2";
 
 /// One client with its topic, and the directory in which it logs acknowledgments.
 #[derive(Debug)]

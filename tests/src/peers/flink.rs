@@ -7,11 +7,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-const VERSION: &str = "2.0.2";
-/// The planner and the format `avro-confluent` were not available in the later patch releases.
-const SQL_VERSION: &str = "2.0.0";
+const VERSION: &str = "2.2.1";
+/// The format `avro-confluent` was not available in the later patch release.
+const SQL_VERSION: &str = "2.2.0";
 /// The connector is versioned separately, with Flink's version as a suffix.
-const CONNECTOR: &str = "4.0.1-2.0";
+const CONNECTOR: &str = "5.0.0-2.2";
 /// The time limit for all statements of a run, on a busy machine.
 const SQL_LIMIT: Duration = Duration::from_secs(300);
 

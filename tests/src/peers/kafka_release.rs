@@ -1,6 +1,6 @@
 //! The broker of any release of Apache Kafka, from the published jars.
 
-use super::commands;
+use super::{commands, conda};
 use crate::process::{Child, Properties, run_checked};
 use anyhow::{Context, Result};
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use std::time::Duration;
 const FORMAT_LIMIT: Duration = Duration::from_secs(180);
 const CLUSTER_ID: &str = "c2Fwd29vZC1saW5rLXRlcw";
 /// Kafka 4 uses log4j to manage its log levels, but does not declare the dependency.
-const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
+const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.26.1";
 /// Releases before Kafka 2.4 come with ZooKeeper 3.4, whose client does not work with Java 17.
 const ZOOKEEPER: &str = "org.apache.zookeeper:zookeeper:3.5.9";
 
@@ -18,6 +18,7 @@ const ZOOKEEPER: &str = "org.apache.zookeeper:zookeeper:3.5.9";
 #[derive(Debug)]
 pub struct KafkaRelease {
     jars: PathBuf,
+    java: PathBuf,
 }
 
 impl KafkaRelease {
@@ -30,7 +31,8 @@ impl KafkaRelease {
         if is_before_2_4 {
             artifacts.push(ZOOKEEPER);
         }
-        Ok(Self { jars: commands::maven(&format!("kafka-broker-{release}"), &artifacts)? })
+        let jars = commands::maven(&format!("kafka-broker-{release}"), &artifacts)?;
+        Ok(Self { jars, java: conda::old_java()? })
     }
 
     /// Formats the directories of a node, with these additional flags of `kafka-storage.sh format`.
@@ -49,7 +51,7 @@ impl KafkaRelease {
     }
 
     pub(super) fn java(&self) -> Command {
-        let mut java = Command::new("java");
+        let mut java = Command::new(&self.java);
         // Several JVMs share the machine.
         java.args(["-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]);
         java.arg(format!("{}/*", self.jars.display()));

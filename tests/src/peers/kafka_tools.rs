@@ -35,7 +35,6 @@ impl KafkaTools {
         // Logging is off, so that the output is only what a tool prints.
         java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=OFF", "-cp"]);
         java.arg(format!("{}/*", apache::jars()?.display()));
-        java.arg("-Djava.security.manager=allow");
         // Lets the program run the tools' shutdown hooks itself.
         java.args(["--add-opens", "java.base/java.lang=ALL-UNNAMED"]);
         java.arg(commands::sources("kafka-tools").join("KafkaTools.java"));

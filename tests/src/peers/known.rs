@@ -5,7 +5,7 @@ use super::Peer;
 use super::commands::{JAVA_LOGGER, maven};
 use anyhow::Result;
 
-const CONFLUENT_KAFKA: &str = "confluent-kafka==2.16.1";
+const CONFLUENT_KAFKA: &str = "confluent-kafka==2.16.2";
 
 impl Peer {
     /// librdkafka's Python client.
@@ -42,7 +42,7 @@ impl Peer {
 
     /// Workers that ask for one job at a time, with Spring Kafka.
     pub fn spring_job_worker() -> Result<Self> {
-        let jars = maven("spring", &["org.springframework.kafka:spring-kafka:4.2.0", JAVA_LOGGER])?;
+        let jars = maven("spring", &["org.springframework.kafka:spring-kafka:4.2.1", JAVA_LOGGER])?;
         Self::jvm("spring", "spring", "JobWorker", &jars)
     }
 
@@ -57,13 +57,17 @@ impl Peer {
     /// This version of kafka-python, with the packages for codecs that it does not include.
     pub fn kafka_python(version: &str) -> Result<Self> {
         let client = format!("kafka-python=={version}");
-        let packages = [&client, "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.25.0"];
-        Self::python(&format!("kafka-python-{version}"), "kafka_python_peer.py", &packages)
+        let packages = [&client, "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.26.0"];
+        let name = format!("kafka-python-{version}");
+        if version.starts_with(['1', '2']) {
+            return Self::python_3_11(&name, "kafka_python_peer.py", &packages);
+        }
+        Self::python(&name, "kafka_python_peer.py", &packages)
     }
 
     /// aiokafka, with its codecs.
     pub fn aiokafka() -> Result<Self> {
-        Self::python("aiokafka", "aiokafka_peer.py", &["aiokafka==0.14.0", "cramjam"])
+        Self::python("aiokafka", "aiokafka_peer.py", &["aiokafka==0.15.0", "cramjam"])
     }
 
     /// KafkaJS, with the codec packages that its users add.

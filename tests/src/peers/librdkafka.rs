@@ -14,7 +14,7 @@ use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 
-const PACKAGE: &str = "@confluentinc/kafka-javascript@1.10.1";
+const PACKAGE: &str = "@confluentinc/kafka-javascript@1.11.1";
 /// The directory of librdkafka in the package.
 const SOURCES: &str = "node_modules/@confluentinc/kafka-javascript/deps/librdkafka";
 /// TLS and SASL are disabled: they need headers that few machines have, and a broker that supports

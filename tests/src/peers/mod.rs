@@ -48,7 +48,9 @@ mod streams;
 pub use azurite::Azurite;
 pub use broker::{Broker, Kind};
 pub use browser::browser_script;
-pub use commands::{go_program, java_classes, maven, node_modules, python_packages, rust_program};
+pub use commands::{
+    go_program, java_classes, maven, node_modules, old_python_with, python_packages, rust_program,
+};
 pub use connect::{Connect, Worker};
 pub use copiers::Copiers;
 pub use endurance::Endurance;

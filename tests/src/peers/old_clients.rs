@@ -47,6 +47,6 @@ impl Peer {
     /// Runs `tests/peers/python/<script>` with this client (`name==version`) and its codecs.
     pub fn old_python(client: &str, script: &str) -> Result<Self> {
         let name = format!("old-{}", client.replace("==", "-"));
-        Self::python(&name, script, &[[client].as_slice(), &PYTHON_EXTRAS].concat())
+        Self::python_3_11(&name, script, &[[client].as_slice(), &PYTHON_EXTRAS].concat())
     }
 }

@@ -47,6 +47,13 @@ impl Peer {
         Ok(Self::new(name, python))
     }
 
+    /// Like [`Peer::python`], but on Python 3.11.
+    pub(super) fn python_3_11(name: &str, script: &str, packages: &[&str]) -> Result<Self> {
+        let mut python = commands::old_python_with(name, packages)?;
+        python.arg("-u").arg(commands::sources("python").join(script));
+        Ok(Self::new(name, python))
+    }
+
     /// Runs `tests/peers/node/<script>` with these packages.
     pub fn node(name: &str, script: &str, packages: &[&str]) -> Result<Self> {
         let mut node = Command::new("node");

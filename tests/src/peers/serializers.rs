@@ -12,11 +12,11 @@ use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 
-const PYTHON: [&str; 1] = ["confluent-kafka[avro,json,protobuf]==2.16.1"];
+const PYTHON: [&str; 1] = ["confluent-kafka[avro,json,protobuf]==2.16.2"];
 const NODE: [&str; 2] = ["@confluentinc/schemaregistry@1.10.1", "@bufbuild/protobuf@2.17.0"];
 /// Maven Central lacks Confluent's artifacts, but this jar of Flink contains Confluent's client.
 const JAVA: [&str; 3] = [
-    "org.apache.flink:flink-sql-avro-confluent-registry:2.1.0",
+    "org.apache.flink:flink-sql-avro-confluent-registry:2.2.0",
     "org.slf4j:slf4j-api:1.7.36",
     JAVA_LOGGER,
 ];

@@ -57,7 +57,7 @@ impl Library {
                 Peer::jvm(name, "streams", "StreamsService", &jars)
             }
             Self::Python | Self::BusyPython => {
-                Peer::python("confluent-kafka", "service.py", &["confluent-kafka==2.16.1"])
+                Peer::python("confluent-kafka", "service.py", &["confluent-kafka==2.16.2"])
             }
             Self::Go => Peer::go("franz-go"),
             Self::Node => Peer::node("kafkajs-alone", "service.js", &["kafkajs@2.2.4"]),

@@ -26,7 +26,7 @@ impl Streams {
             let artifact = format!("org.apache.kafka:{name}:{version}:{classifier}");
             artifact.trim_end_matches(':').to_owned()
         });
-        let others = ["org.junit.jupiter:junit-jupiter-api:5.13.4", "org.hamcrest:hamcrest:3.0"];
+        let others = ["org.junit.jupiter:junit-jupiter-api:6.1.3", "org.hamcrest:hamcrest:3.0"];
         let artifacts: Vec<&str> = kafka.iter().map(String::as_str).chain(others).collect();
         Ok(Self { jars: commands::maven(&format!("streams-{version}"), &artifacts)?, bootstrap })
     }

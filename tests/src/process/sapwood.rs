@@ -49,9 +49,9 @@ fn raise_file_limit() -> Result<()> {
 /// Builds a binary or an example with the profile of the running test, so that an optimized test
 /// gets an optimized program. Returns the directory of that profile, such as `target/debug`.
 pub fn build(kind: &str, name: &str) -> Result<PathBuf> {
-    // The test is `target/PROFILE/deps/NAME`.
+    // The test is `target/PROFILE/build/PACKAGE/HASH/out/NAME`.
     let test = std::env::current_exe().context("the path of the test")?;
-    let dir = test.ancestors().nth(2).context("the test is outside a target directory")?;
+    let dir = test.ancestors().nth(5).context("the test is outside a target directory")?;
     let mut profile = dir.file_name().context("the test is outside a target directory")?;
     if profile == "debug" {
         profile = "test".as_ref();

@@ -33,10 +33,7 @@ fn every_supported_key_is_read_or_listed() {
 
 #[test]
 fn no_function_is_called_only_by_tests() {
-    let mut sources = sources();
-    // openraft calls these functions.
-    sources.retain(|source| !source.path.starts_with("broker/base2histogram/"));
-    assert_none(&uncalled::findings(&sources));
+    assert_none(&uncalled::findings(&sources()));
 }
 
 #[test]

@@ -314,8 +314,8 @@ fn transactions(fixture: &mut Fixture) {
         use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
         let name = TopicName(text("not there"));
         let topic =
-            WritableTxnMarkerTopic { name, partition_indexes: vec![0], ..Default::default() };
-        let marker = WritableTxnMarker { topics: vec![topic], ..Default::default() };
+            WritableTxnMarkerTopic::default().with_name(name).with_partition_indexes(vec![0]);
+        let marker = WritableTxnMarker::default().with_topics(vec![topic]);
         WriteTxnMarkersRequest::default().with_markers(vec![marker])
     });
     fixture.every::<DescribeTransactionsRequest>(|_| {

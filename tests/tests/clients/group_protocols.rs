@@ -96,7 +96,7 @@ fn a_cooperative_group_can_switch_to_the_consumer_protocol_and_back() {
 
 fn changes(assignor: &str) {
     let broker = Sapwood::start().expect("a broker");
-    let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.1"]);
+    let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.2"]);
     let mut readers = Readers {
         packages: packages.expect("the client"),
         bootstrap: broker.address().to_string(),

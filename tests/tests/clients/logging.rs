@@ -101,7 +101,7 @@ fn start_zookeeper(dir: &Path, port: u16) -> Child {
     let artifacts = [
         "org.apache.zookeeper:zookeeper:3.8.4",
         "io.dropwizard.metrics:metrics-core:4.1.12.1",
-        "org.xerial.snappy:snappy-java:1.1.10.5",
+        "org.xerial.snappy:snappy-java:1.1.10.13",
     ];
     let jars = maven("zookeeper", &artifacts).expect("ZooKeeper's jars");
     let data = dir.join("zookeeper");

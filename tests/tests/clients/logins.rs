@@ -58,7 +58,7 @@ fn kafka_python_2_0_logs_in() {
 #[test]
 #[ignore = "soak tier"]
 fn the_newest_kafka_python_logs_in() {
-    kafka_python("3.0.12", "auto-create", "SaslAuthenticationFailedError");
+    kafka_python("3.0.13", "auto-create", "SaslAuthenticationFailedError");
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn kafka_python(version: &str, codecs: &[&str]) -> anyhow::Result<()> {
 #[test]
 #[ignore = "soak tier"]
 fn the_newest_kafka_python_produces_and_consumes_in_groups() {
-    kafka_python("3.0.12", &CODECS).expect("kafka-python 3.0");
+    kafka_python("3.0.13", &CODECS).expect("kafka-python 3.0");
 }
 
 #[test]

@@ -129,7 +129,7 @@ unsafe impl GlobalAlloc for Counting {
 #[expect(unsafe_code, reason = "replaces a function of the C library")]
 // SAFETY: has the signature of `malloc`, and returns memory of glibc, which `free` expects.
 #[unsafe(no_mangle)]
-extern "C" fn malloc(size: usize) -> *mut libc::c_void {
+unsafe extern "C" fn malloc(size: usize) -> *mut libc::c_void {
     unsafe extern "C" {
         safe fn __libc_malloc(size: usize) -> *mut libc::c_void;
     }

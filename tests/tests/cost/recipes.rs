@@ -222,13 +222,13 @@ fn transactions(sender: &mut impl Sender) {
         use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
         // The partitions do not exist: a marker would change what later recipes find.
         let partition_indexes = items.parts(|index| -1 - index);
-        let topics = items.topics(|name| WritableTxnMarkerTopic {
-            name,
-            partition_indexes: partition_indexes.clone(),
-            ..Default::default()
+        let topics = items.topics(|name| {
+            WritableTxnMarkerTopic::default()
+                .with_name(name)
+                .with_partition_indexes(partition_indexes.clone())
         });
         WriteTxnMarkersRequest::default()
-            .with_markers(vec![WritableTxnMarker { topics, ..Default::default() }])
+            .with_markers(vec![WritableTxnMarker::default().with_topics(topics)])
     });
     sender.every::<DescribeTransactionsRequest>(|_, items| {
         DescribeTransactionsRequest::default()

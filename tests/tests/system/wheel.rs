@@ -34,7 +34,7 @@ impl Environment {
         let mut pip = Command::new("python3");
         pip.args(["-m", "pip", "--python"]).arg(dir.path().join("bin/python"));
         run_checked("pip", pip.args(["install", "--no-index"]).arg(wheel), LIMIT).expect("pip");
-        let packages = ["pytest==8.4.2", "pytest-xdist==3.8.0", "confluent-kafka==2.16.1"];
+        let packages = ["pytest==9.2.0", "pytest-xdist==3.9.0", "confluent-kafka==2.16.2"];
         let libraries = python_packages("pytest", &packages).expect("pytest");
         Self { dir, libraries }
     }

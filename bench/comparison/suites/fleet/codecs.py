@@ -9,7 +9,7 @@ from ...options import fixed
 from ...programs import install_python
 
 # The broker has the same version of libzstd, the same snappy, a port of zlib-ng, and another implementation of lz4.
-PACKAGES = {"zstandard": "zstandard==0.26.0", "zlib_ng": "zlib-ng==1.1.0", "cramjam": "cramjam==2.15.1"}
+PACKAGES = {"zstandard": "zstandard==0.26.0", "zlib_ng": "zlib-ng==1.1.0", "cramjam": "cramjam==2.16.0"}
 # The default of `compression.zstd.level`, and of the clients.
 ZSTD_LEVEL = 3
 GZIP_WINDOW = 31

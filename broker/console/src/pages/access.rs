@@ -8,7 +8,7 @@ use client::admin::{
 };
 use client::untrusted::shell_word;
 use futures::future::join3;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{PatternType, ResourceType};
 
 use super::context::{PageContext, PageError};
@@ -21,7 +21,7 @@ use crate::query::sentence;
 /// The maximum number of rows in a table.
 const ROWS_MAX: usize = 1000;
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let admin = &cluster_query.admin;
     let any = AclFilter::default();
@@ -61,7 +61,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 pub(super) async fn of_topic(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     cluster_query.topic(&name).await?;
     let filter = AclFilter {
@@ -80,18 +80,18 @@ pub(super) async fn of_topic(
     Ok(layout(&name, "/topics", &content))
 }
 
-fn acl_section(context: &PageContext, all: Result<Vec<Acl>, Error>, substring: &str) -> Markup {
+fn acl_section(context: &PageContext, all: Result<Vec<Acl>, Error>, substring: &str) -> Html {
     if context.broker.authorizer().is_some() {
         return section(all.map(|all| acls(all, substring)));
     }
     html! { p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." } }
 }
 
-fn section(content: Result<Markup, Error>) -> Markup {
+fn section(content: Result<Html, Error>) -> Html {
     content.unwrap_or_else(|error| html! { p.quiet { (sentence(&error)) } })
 }
 
-fn table(label: &str, columns: &[&str], rows: &[Markup]) -> Markup {
+fn table(label: &str, columns: &[&str], rows: &[Html]) -> Html {
     let head = html! { @for column in columns { th scope="col" { (column) } } };
     html! {
         @if rows.is_empty() {
@@ -103,7 +103,7 @@ fn table(label: &str, columns: &[&str], rows: &[Markup]) -> Markup {
     }
 }
 
-fn users(mut users: ItemResults<String, Credentials>, substring: &str) -> Markup {
+fn users(mut users: ItemResults<String, Credentials>, substring: &str) -> Html {
     users.retain(|(name, _)| name.contains(substring.trim_start_matches("User:")));
     let row = |(name, credentials): &(String, Result<Credentials, Error>)| {
         html! {
@@ -117,7 +117,7 @@ fn users(mut users: ItemResults<String, Credentials>, substring: &str) -> Markup
     }
 }
 
-fn acls(mut acls: Vec<Acl>, substring: &str) -> Markup {
+fn acls(mut acls: Vec<Acl>, substring: &str) -> Html {
     acls.retain(|acl| acl.principal.contains(substring) || acl.name.contains(substring));
     acls.sort_by(|a, b| a.principal.cmp(&b.principal).then_with(|| a.cmp(b)));
     let row = |acl: &Acl| {
@@ -134,7 +134,7 @@ fn acls(mut acls: Vec<Acl>, substring: &str) -> Markup {
     table("Access control lists", &columns, &acls.iter().map(row).collect::<Vec<_>>())
 }
 
-fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, substring: &str) -> Markup {
+fn quotas(quotas: Vec<(QuotaEntity, QuotaValues)>, substring: &str) -> Html {
     let mut rows = Vec::new();
     for (entity, values) in quotas {
         let names = entity

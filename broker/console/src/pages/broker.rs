@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use client::platform::is_loopback;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ids::{NodeId, TimestampMs};
 
 use super::layout::{layout, missing, scrolling_table};
@@ -56,7 +56,7 @@ pub(super) async fn page(
     layout(&title, "/brokers", &content).into_response()
 }
 
-fn tiles(member: &Member, report: &Report) -> Markup {
+fn tiles(member: &Member, report: &Report) -> Html {
     html! {
         dl.tiles {
             (tile("Leaders", numbers::whole(member.leaders as u64)))
@@ -71,7 +71,7 @@ fn tiles(member: &Member, report: &Report) -> Markup {
     }
 }
 
-fn log_dirs(report: &Report) -> Markup {
+fn log_dirs(report: &Report) -> Html {
     let head = html! {
         th scope="col" { "Path" }
         th scope="col" { "State" }
@@ -106,7 +106,7 @@ fn log_dirs(report: &Report) -> Markup {
     scrolling_table("Log dirs", &head, &body)
 }
 
-fn facts(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
+fn facts(snapshot: &ClusterSnapshot, member: &Member) -> Html {
     let registered = snapshot.image.brokers().get(member.id);
     let endpoints = registered.map_or(&[][..], |registered| &registered.endpoints);
     html! {
@@ -143,7 +143,7 @@ fn clock(ahead_ms: i64) -> String {
 
 /// Links to the console of a broker that is advertised at `host`, unless it is only reachable on
 /// that machine.
-fn console_link(bound: SocketAddr, is_https: bool, host: &str) -> Markup {
+fn console_link(bound: SocketAddr, is_https: bool, host: &str) -> Html {
     let ip =
         if bound.ip().is_unspecified() { host.parse::<IpAddr>().ok() } else { Some(bound.ip()) };
     let port = bound.port();

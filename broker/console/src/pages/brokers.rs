@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ids::NodeId;
 use raft::ReplicaInfo;
 
@@ -36,7 +36,7 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
 }
 
 /// Renders the load of all brokers side by side.
-pub(super) fn table(snapshot: &ClusterSnapshot) -> Markup {
+pub(super) fn table(snapshot: &ClusterSnapshot) -> Html {
     let head = html! {
         th scope="col" { "Broker" }
         th scope="col" { "State" }
@@ -75,7 +75,7 @@ pub(super) fn table(snapshot: &ClusterSnapshot) -> Markup {
 }
 
 /// Renders the status of a broker.
-pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Markup {
+pub(super) fn status(snapshot: &ClusterSnapshot, member: &Member) -> Html {
     let status = match member.status {
         Status::Up => badge("good", "up"),
         Status::Stopping => badge("planned", "stopping"),
@@ -96,7 +96,7 @@ pub(super) fn unhealthy(
     snapshot: &ClusterSnapshot,
     viewer: &Viewer,
     blamed: Option<NodeId>,
-) -> Markup {
+) -> Html {
     let is_listed = |one: &&UnhealthyPartition| blamed.is_none_or(|id| one.blamed.contains(&id));
     let all: Vec<&UnhealthyPartition> = snapshot.unhealthy.iter().filter(is_listed).collect();
     let shown = all.iter().filter(|one| viewer.may_name_topic(&one.id.topic)).take(NAMED_MAX);
@@ -138,7 +138,7 @@ pub(super) fn unhealthy(
 }
 
 /// Lists the members of the metadata quorum, as reported by its leader.
-fn controllers(snapshot: &ClusterSnapshot) -> Markup {
+fn controllers(snapshot: &ClusterSnapshot) -> Html {
     let quorum = &snapshot.quorum;
     let voters = quorum
         .voters

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::numbers;
 use crate::history::{POINT, POINTS, Series};
@@ -23,13 +23,13 @@ const HEIGHT: f32 = 100.0;
 const SHORTEST: usize = 30;
 
 /// Draws the charts of bytes, records and requests, for a broker or for the cluster.
-pub(super) fn load(series: &Series) -> Markup {
+pub(super) fn load(series: &Series) -> Html {
     let requests = [Line { name: "all", points: series.points(|rates| rates.requests) }];
     html! { div.charts { (throughput(series)) (chart("Requests", &requests, numbers::per_second)) } }
 }
 
 /// Draws the charts of bytes and records, for the broker or for a topic.
-pub(super) fn throughput(series: &Series) -> Markup {
+pub(super) fn throughput(series: &Series) -> Html {
     let traffic = [
         Line { name: "in", points: series.points(|rates| rates.bytes_in) },
         Line { name: "out", points: series.points(|rates| rates.bytes_out) },
@@ -42,7 +42,7 @@ pub(super) fn throughput(series: &Series) -> Markup {
 }
 
 /// Draws a chart with its heading, its scale, and its newest values as text.
-pub(super) fn chart(title: &str, lines: &[Line], unit: fn(f32) -> String) -> Markup {
+pub(super) fn chart(title: &str, lines: &[Line], unit: fn(f32) -> String) -> Html {
     let top = lines.iter().flat_map(|line| &line.points).copied().fold(0.0, f32::max);
     let longest = lines.iter().map(|line| line.points.len()).max().unwrap_or(0);
     let count = longest.clamp(SHORTEST, POINTS);

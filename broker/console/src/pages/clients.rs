@@ -1,7 +1,7 @@
 //! `/clients`: who writes and reads how much, and how the quotas are used.
 
 use client::admin::merge_clients;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::extension::{ClientActivity, DescribeQuotaUsage, ListClients, QuotaUsage};
 use protocol::ids::NodeId;
@@ -17,7 +17,7 @@ use crate::sessions;
 /// The maximum number of topics that a row names.
 const TOPICS_MAX: usize = 3;
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let fields = &context.fields;
     let substring = fields.text("q").trim();
@@ -67,7 +67,7 @@ pub(super) async fn of_topic(
     clients
 }
 
-pub(super) fn table(clients: &[ClientActivity]) -> Markup {
+pub(super) fn table(clients: &[ClientActivity]) -> Html {
     if clients.is_empty() {
         return html! { p.quiet { "There are no clients to show." } };
     }
@@ -105,7 +105,7 @@ fn share(usage: &QuotaUsage) -> f64 {
     used / limit
 }
 
-fn quotas(usage: &[(NodeId, QuotaUsage)]) -> Markup {
+fn quotas(usage: &[(NodeId, QuotaUsage)]) -> Html {
     let head = html! {
         th scope="col" { "Applies to" }
         th scope="col" { "Quota" }

@@ -8,7 +8,7 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use client::error::Kind;
 use http_server::Allowance;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::impersonation::Impersonation;
 use server::Broker;
@@ -93,8 +93,8 @@ pub(super) fn with_notes(
     cluster_query: &ClusterQuery,
     title: &str,
     here: &str,
-    content: &Markup,
-) -> Markup {
+    content: &Html,
+) -> Html {
     let notes = cluster_query.notes();
     let content = html! {
         @if !notes.is_empty() {

@@ -1,7 +1,7 @@
 //! `/deleted-topics`: the topics that can be undeleted.
 
 use axum::response::Redirect;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::Operation;
 use protocol::ids::{TimestampMs, TopicId};
 
@@ -12,7 +12,7 @@ use super::layout::{percent_encode, scrolling_table};
 use super::widgets::title;
 use super::{numbers, paging, times};
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let mut all = cluster_query.call(cluster_query.admin.deleted_topics()).await?;
     let substring = context.fields.text("q").trim();

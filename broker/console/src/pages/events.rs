@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use engine::metadata::{ConfigResource, ResourceKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TimestampMs;
 use serde::Deserialize;
@@ -112,7 +112,7 @@ pub(super) async fn page(
 }
 
 /// Lists events, each with its time and its probable requester.
-fn table(rows: &[(TimestampMs, Described, Option<&str>)]) -> Markup {
+fn table(rows: &[(TimestampMs, Described, Option<&str>)]) -> Html {
     let head = html! { th scope="col" { (times::heading("Time")) } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
     let body = html! {
         @for (at, described, by) in rows {
@@ -142,7 +142,7 @@ fn describe_notice(
     ))
 }
 
-fn filter(params: &Params) -> maud::Markup {
+fn filter(params: &Params) -> maud::Html {
     html! {
         form.filter method="get" {
             input type="search" name="q" value=(params.q) placeholder="A topic, broker or user" aria-label="Text in an event";

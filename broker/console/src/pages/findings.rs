@@ -7,7 +7,7 @@ use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client::health::quorum_advice;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::diagnosis::{Finding, Severity, diagnose};
 use super::layout::{BANNER, layout, starting};
@@ -45,7 +45,7 @@ pub(super) async fn with_banner(
         .await
 }
 
-fn banner(findings: &[Finding]) -> Markup {
+fn banner(findings: &[Finding]) -> Html {
     let problems = findings.iter().filter(|finding| finding.severity != Severity::Notice).count();
     html! {
         @if let Some(worst) = findings.first().filter(|_| problems > 0) {
@@ -58,7 +58,7 @@ fn banner(findings: &[Finding]) -> Markup {
 }
 
 /// Renders a finding in full, above the form that acts on it.
-pub(super) fn card(finding: &Finding, form: Option<Markup>) -> Markup {
+pub(super) fn card(finding: &Finding, form: Option<Html>) -> Html {
     html! {
         section class={ "finding " (class(finding.severity)) } {
             h2 { (times::sentence(&finding.cause)) }
@@ -73,7 +73,7 @@ pub(super) fn card(finding: &Finding, form: Option<Markup>) -> Markup {
 }
 
 /// Renders text in which backticks enclose commands.
-pub(super) fn with_code(text: &str) -> Markup {
+pub(super) fn with_code(text: &str) -> Html {
     html! {
         @for (at, part) in text.split('`').enumerate() {
             @if at % 2 == 1 { code { (part) } } @else { (part) }

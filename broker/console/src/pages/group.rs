@@ -9,7 +9,7 @@ use client::admin::GroupMember;
 use client::error::Kind;
 use client::untrusted::command_line;
 use futures::future::join;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::extension::Backlog;
 use protocol::ids::TopicName;
@@ -33,7 +33,7 @@ const ASSIGNED_MAX: usize = 24;
 pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let peer_query = PeerQuery::LagHistory(name.clone());
     let (group, samples) = Box::pin(join(
@@ -94,7 +94,7 @@ pub(super) async fn page(
     Ok(with_notes(&cluster_query, &name, "/groups", &content))
 }
 
-fn tiles(group: &GroupLag) -> Markup {
+fn tiles(group: &GroupLag) -> Html {
     let description = &group.description;
     html! {
         dl.tiles {
@@ -134,7 +134,7 @@ pub(super) async fn find(
 }
 
 /// Renders the name of a group, and the links to its pages. `here` is the label of the current one.
-pub(super) fn heading(name: &str, here: &str) -> Markup {
+pub(super) fn heading(name: &str, here: &str) -> Html {
     let page = |(path, label): (&str, &str)| {
         (format!("/groups/{}{path}", percent_encode(name)), label.into())
     };
@@ -153,7 +153,7 @@ pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
 
 /// Draws the samples that the brokers have of the group's lag, and ends the line at the current
 /// lag.
-fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> Markup {
+fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> Html {
     let mut points =
         lag_history::points(&samples.into_iter().flatten().collect(), context.broker.wall_time());
     match points.last_mut() {
@@ -167,7 +167,7 @@ fn lag_chart(context: &PageContext, group: &GroupLag, samples: Vec<Samples>) -> 
     html! { div.charts { (chart("Lag over time", &lines, |lag| numbers::whole(lag as i64))) } }
 }
 
-fn unread(backlogs: &[&Backlog]) -> Markup {
+fn unread(backlogs: &[&Backlog]) -> Html {
     let head = html! {
         th scope="col" { "Topic" }
         th scope="col" { "Trend" }
@@ -191,7 +191,7 @@ fn unread(backlogs: &[&Backlog]) -> Markup {
     scrolling_table("Unread records", &head, &body)
 }
 
-fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
+fn positions(group: &GroupLag, shown: &[&Position]) -> Html {
     if group.positions.is_empty() {
         return html! { p.quiet { "The group has not committed any offsets." } };
     }
@@ -236,7 +236,7 @@ fn positions(group: &GroupLag, shown: &[&Position]) -> Markup {
     scrolling_table("Committed offsets", &head, &body)
 }
 
-fn members(members: &[GroupMember]) -> Markup {
+fn members(members: &[GroupMember]) -> Html {
     if members.is_empty() {
         return html! { p.quiet { "The group has no members." } };
     }

@@ -1,6 +1,6 @@
 //! `/groups`: the groups of the cluster.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::extension::Backlog;
 
@@ -14,7 +14,7 @@ use crate::consumers::{self, GroupLag};
 /// The maximum number of topics that a row names.
 const TOPICS_MAX: usize = 3;
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let substring = context.fields.text("q").trim();
     let is_wanted = |group: &str| {
@@ -48,7 +48,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 }
 
 /// Renders a table of groups, each with its lag.
-pub(super) fn table(groups: &[GroupLag]) -> Markup {
+pub(super) fn table(groups: &[GroupLag]) -> Html {
     let head = html! {
         th scope="col" { "Group" }
         th scope="col" { "State" }

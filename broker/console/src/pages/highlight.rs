@@ -3,13 +3,13 @@
 use std::ops::Range;
 
 use client::filter::Filter;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The maximum number of marks in one text.
 const MARKS_MAX: usize = 50;
 
 /// Renders a text with marks. They may overlap, and be in any order.
-pub(super) fn marked(text: &str, mut marks: Vec<Range<usize>>) -> Markup {
+pub(super) fn marked(text: &str, mut marks: Vec<Range<usize>>) -> Html {
     marks.sort_by_key(|mark| mark.start);
     let mut parts = Vec::new();
     let mut done = 0;
@@ -25,7 +25,7 @@ pub(super) fn marked(text: &str, mut marks: Vec<Range<usize>>) -> Markup {
 
 /// Renders indented JSON with marks, and with its names and values highlighted. The text may be
 /// truncated at any point.
-pub(super) fn json(text: &str, filter: &Filter) -> Markup {
+pub(super) fn json(text: &str, filter: &Filter) -> Html {
     let mut in_text = filter.value.marks(text);
     in_text.truncate(MARKS_MAX);
     let mut name = "";

@@ -1,7 +1,7 @@
 //! The chart of a search's matches over time, drawn as SVG. Each bar carries its time range, to
 //! which the page's script zooms.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ids::TimestampMs;
 
 use super::{numbers, times, words};
@@ -13,7 +13,7 @@ const HEIGHT: f64 = 100.0;
 const PART_MIN: f64 = 4.0;
 
 /// Renders the content of the figure. It is empty if no record has a time.
-pub(super) fn chart(histogram: &Histogram) -> Markup {
+pub(super) fn chart(histogram: &Histogram) -> Html {
     let bars = histogram.bars();
     let Some(((first, _), (last, _))) = bars.first().zip(bars.last()) else { return html! {} };
     let width_ms = histogram.width_ms();
@@ -48,7 +48,7 @@ pub(super) fn chart(histogram: &Histogram) -> Markup {
 }
 
 /// Draws the parts of a bar, with the most severe level at the bottom.
-fn parts(at: usize, counts: &Counts, top: u64) -> Markup {
+fn parts(at: usize, counts: &Counts, top: u64) -> Html {
     let mut bottom = HEIGHT;
     let stacked = present(counts).map(|(level, count)| {
         let height = (count as f64 / top as f64 * HEIGHT).max(PART_MIN).min(bottom);

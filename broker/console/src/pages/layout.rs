@@ -2,13 +2,13 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 tokio::task_local! {
     /// The banner of the page that is being rendered. It is empty while the cluster is healthy.
-    pub(super) static BANNER: Markup;
+    pub(super) static BANNER: Html;
     /// The result of the form that has redirected to the page.
-    pub(super) static RESULT: Markup;
+    pub(super) static RESULT: Html;
     /// Set while rendering for a restricted user, who must learn nothing about the cluster.
     pub(super) static RESTRICTED_USER: ();
 }
@@ -19,7 +19,7 @@ pub(super) fn is_for_restricted_user() -> bool {
 }
 
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
-pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
+pub(super) fn layout(title: &str, here: &str, content: &Html) -> Html {
     let entry = |path: &str, name: &str| {
         html! { a href=(path) aria-current=[(here == path).then_some("page")] { (icon(path)) (name) } }
     };
@@ -60,7 +60,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         }
                     }
                 }
-                main id="content" { @if !is_for_restricted_user() { (BANNER.try_with(Markup::clone).unwrap_or_default()) } (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
+                main id="content" { @if !is_for_restricted_user() { (BANNER.try_with(Html::clone).unwrap_or_default()) } (RESULT.try_with(Html::clone).unwrap_or_default()) (content) }
                 footer { "Sapwood " (env!("CARGO_PKG_VERSION")) }
             }
         }
@@ -68,7 +68,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
 }
 
 /// Draws the icon of a menu entry.
-fn icon(path: &str) -> Markup {
+fn icon(path: &str) -> Html {
     let path_data = match path {
         "/" => "M4 4h7v9H4zM15 4h5v5h-5zM15 13h5v7h-5zM4 17h7v3H4z",
         "/topics" => "M12 3l9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5",
@@ -91,7 +91,7 @@ fn icon(path: &str) -> Markup {
 
 /// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and
 /// `body` the rows.
-pub(super) fn scrolling_table(label: &str, head: &Markup, body: &Markup) -> Markup {
+pub(super) fn scrolling_table(label: &str, head: &Html, body: &Html) -> Html {
     html! {
         div.scroll tabindex="0" role="region" aria-label=(label) {
             table { thead { tr { (head) } } tbody { (body) } }

@@ -3,7 +3,7 @@
 use axum::response::Redirect;
 use client::Error;
 use client::admin::NewTopic;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::context::PageContext;
@@ -27,7 +27,7 @@ const RETENTIONS: [(&str, &str); 6] = [
     ("-1", "Unlimited"),
 ];
 
-pub(super) async fn page(context: PageContext) -> Markup {
+pub(super) async fn page(context: PageContext) -> Html {
     let config = context.broker.config();
     let may_see = context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME);
     let default =

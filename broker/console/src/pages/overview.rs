@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::PageContext;
 use super::diagnosis::{Finding, Severity, diagnose};
@@ -68,7 +68,7 @@ fn health_report(
     snapshot: &ClusterSnapshot,
     of_cluster: Vec<Finding>,
     pipelines: Pipelines,
-) -> Markup {
+) -> Html {
     let summary = pipelines.summary.clone();
     let found = pipelines.merged_with(of_cluster);
     html! {
@@ -89,7 +89,7 @@ fn health_report(
 }
 
 /// Renders the totals. They count the topics that the page of topics lists, and their partitions.
-fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Markup {
+fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Html {
     let partitions: usize = listed.iter().map(|topic| topic.partitions).sum();
     let mut rates = Rates::default();
     for report in snapshot.reports() {
@@ -113,7 +113,7 @@ fn tiles(snapshot: &ClusterSnapshot, listed: &[TopicRow]) -> Markup {
     }
 }
 
-fn busiest(listed: &[TopicRow]) -> Markup {
+fn busiest(listed: &[TopicRow]) -> Html {
     let mut busiest = Vec::from_iter(listed);
     let all = count(busiest.len(), "topic");
     busiest
@@ -129,7 +129,7 @@ fn busiest(listed: &[TopicRow]) -> Markup {
     }
 }
 
-fn lagging(groups: &[GroupLag]) -> Markup {
+fn lagging(groups: &[GroupLag]) -> Html {
     if groups.is_empty() {
         return html! { p.quiet { "No broker reports a consumer group." } };
     }

@@ -1,6 +1,6 @@
 //! Splits a long list into pages.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::numbers;
 
@@ -9,7 +9,7 @@ const ROWS: usize = 100;
 
 /// Returns the rows of a page, and the links to the other pages. Pages are numbered from 1;
 /// `wanted` may be any text. `address` is the URL to which a page number is appended.
-pub(super) fn page<'a, T>(all: &'a [T], wanted: &str, address: &str) -> (&'a [T], Markup) {
+pub(super) fn page<'a, T>(all: &'a [T], wanted: &str, address: &str) -> (&'a [T], Html) {
     let last = all.len().div_ceil(ROWS).max(1);
     let number = wanted.parse().unwrap_or(1).clamp(1, last);
     let rows = (number - 1) * ROWS..all.len().min(number * ROWS);

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::response::Redirect;
 use client::Error;
 use client::health::{self, PipelineFacts, Problem, ProblemKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::Operation;
 use server::Broker;
 
@@ -53,7 +53,7 @@ impl Pipelines {
 }
 
 /// Returns the buttons that dismiss the problems behind a finding, if the viewer may use them.
-pub(super) fn dismissal_form(context: &PageContext, finding: &Finding) -> Option<Markup> {
+pub(super) fn dismissal_form(context: &PageContext, finding: &Finding) -> Option<Html> {
     let (operation, resource, name) = on_cluster(Operation::AlterConfigs);
     let may_dismiss = context.mode == Mode::ReadWrite && context.may(operation, resource, name);
     if finding.dismissible.is_empty() || !may_dismiss {

@@ -4,7 +4,7 @@
 use client::admin::{QueueState, Queues, Resource};
 use client::replay::TOPIC_KEY;
 use futures::future::join;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::extension::{DescribeQueues, Queue};
 use protocol::ids::{TopicName, TopicPartition};
 
@@ -26,7 +26,7 @@ pub(super) async fn section(
     group: &GroupLag,
     page: &str,
     address: &str,
-) -> Markup {
+) -> Html {
     let name = &group.description.group;
     let request = DescribeQueues { group: name.clone() };
     let resource = [Resource::Group(name.clone())];
@@ -49,7 +49,7 @@ pub(super) async fn section(
         .and_then(|entry| entry.value.as_deref());
     let dead_letters = match topic.and_then(|topic| TopicName::new(topic).ok()) {
         Some(topic) => Box::pin(replay::section(context, cluster_query, name, &topic)).await,
-        None => Markup::default(),
+        None => Html::default(),
     };
     let reasons = queues.reasons(&group.description);
     let mut by_lag = Vec::from_iter(&queues.partitions);
@@ -73,7 +73,7 @@ pub(super) async fn section(
     }
 }
 
-fn partitions(shown: &[(&TopicPartition, &QueueState)]) -> Markup {
+fn partitions(shown: &[(&TopicPartition, &QueueState)]) -> Html {
     let head = html! {
         th scope="col" { "Topic" }
         @for label in ["Partition", "First unfinished", "Lag"] { th.number scope="col" { (label) } }

@@ -3,7 +3,7 @@
 
 use client::filter::Filter;
 use http_server::Allowance;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::admission::refusal;
 use super::context::PageError;
@@ -23,7 +23,7 @@ const HIGHLIGHTED_BYTES_MAX: usize = 64 << 10;
 const COPIES: usize = 3;
 
 /// Renders the headings of the rows.
-pub(super) fn head(columns: &[String], selection: &Selection) -> Markup {
+pub(super) fn head(columns: &[String], selection: &Selection) -> Html {
     let key = html! { th.key scope="col" { "Key" } };
     html! {
         tr {
@@ -49,7 +49,7 @@ pub(super) fn rows(
     fields: &Fields,
     filter: &Filter,
     user: &Allowance,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let mut reservation = user.reserve(0);
     let mut all = String::new();
     for record in records {
@@ -59,10 +59,10 @@ pub(super) fn rows(
         }
         all.push_str(&next);
     }
-    Ok(PreEscaped(all))
+    Ok(Html::from_already_escaped(all))
 }
 
-fn row(record: &DisplayRecord, selection: &Selection, fields: &Fields, filter: &Filter) -> Markup {
+fn row(record: &DisplayRecord, selection: &Selection, fields: &Fields, filter: &Filter) -> Html {
     let format = repeat(fields, FORMAT_FIELDS);
     let is_expanded = matches!(fields.text("format"), "json" | "hex");
     // One column takes the remaining width, and expands: that of the message, or else the last.
@@ -103,7 +103,7 @@ fn expanding_cell(
     lead: Option<&Cell>,
     filter: &Filter,
     is_expanded: bool,
-) -> Markup {
+) -> Html {
     let leads_with_message = lead.is_some_and(|cell| is_message(&cell.name));
     html! {
         td.data.value {
@@ -132,7 +132,7 @@ fn expanding_cell(
 
 /// Renders a text that may begin with a timestamp. A row hides that until it is expanded, since it
 /// has a column for the time.
-fn log_line(name: &str, text: &str, filter: &Filter) -> Markup {
+fn log_line(name: &str, text: &str, filter: &Filter) -> Html {
     let (timestamp, rest) = split_timestamp(text);
     html! {
         @if !timestamp.is_empty() { span.timestamp { (in_field(name, timestamp, filter)) } }
@@ -140,23 +140,23 @@ fn log_line(name: &str, text: &str, filter: &Filter) -> Markup {
     }
 }
 
-fn in_field(name: &str, text: &str, filter: &Filter) -> Markup {
+fn in_field(name: &str, text: &str, filter: &Filter) -> Html {
     marked(text, filter.marks_in_field(name, text))
 }
 
 /// Renders a key or a header's value.
-pub(super) fn data(text: Option<&str>) -> Markup {
+pub(super) fn data(text: Option<&str>) -> Html {
     html! { @match text { Some(text) => (text), None => i.quiet { "null" } } }
 }
 
 /// Renders the number of headers that are not shown, if there are any.
-pub(super) fn more_headers(record: &DisplayRecord) -> Markup {
+pub(super) fn more_headers(record: &DisplayRecord) -> Html {
     let more = record.header_count - record.headers.len();
     html! { @if more > 0 { i.quiet { "and " (more) " more, which a download includes" } } }
 }
 
 /// Renders the value of a record, with highlighting if it is shown as JSON.
-pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Markup {
+pub(super) fn value(record: &DisplayRecord, filter: &Filter) -> Html {
     let is_json = record.has_fields || record.format_label.starts_with("Avro");
     match record.value.as_deref() {
         Some(json) if is_json && json.len() <= HIGHLIGHTED_BYTES_MAX => {

@@ -7,7 +7,7 @@ use client::admin::Isolation;
 use client::cluster::Topic;
 use client::filter::{Filter, TimeRange};
 use client::wording;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::admission::refusal;
@@ -34,7 +34,7 @@ struct Results<'a> {
     fields: &'a Fields,
     search: Search,
     found: Found,
-    rows: Markup,
+    rows: Html,
     /// The number of rows.
     shown: usize,
     columns: Vec<String>,
@@ -92,7 +92,7 @@ pub(super) async fn newest(
     cluster_query: &ClusterQuery,
     topic: &Topic,
     limit: usize,
-) -> Markup {
+) -> Html {
     let fields = Fields::parse(format!("limit={limit}").as_bytes());
     match Box::pin(Results::find(context, cluster_query, topic.name.as_str(), &fields)).await {
         Ok(results) => results.render(false),
@@ -162,7 +162,7 @@ impl<'a> Results<'a> {
     }
 
     /// Renders the results. With `is_counted`, the script counts all matches and charts them.
-    fn render(&self, is_counted: bool) -> Markup {
+    fn render(&self, is_counted: bool) -> Html {
         let Self { topic, fields, search, found, .. } = self;
         let is_first = fields.get("at").is_none();
         let is_live = is_first
@@ -214,7 +214,7 @@ impl<'a> Results<'a> {
         }
     }
 
-    fn table(&self) -> Markup {
+    fn table(&self) -> Html {
         html! {
             div.scroll tabindex="0" role="region" aria-label="Records" {
                 table.records {
@@ -234,7 +234,7 @@ impl<'a> Results<'a> {
 pub(super) async fn one(
     Path((name, index, offset)): Path<(String, i32, u64)>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let topic = cluster_query.topic(&name).await?;
     require_read(&context, &name)?;

@@ -9,7 +9,7 @@ use client::Error;
 use client::replay::{Backlog, Partitioning, Replay, Report, position_group};
 use client::untrusted::command_line;
 use client::wording::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::TopicName;
 use server::scheduling::TenantLimiter;
@@ -42,7 +42,7 @@ pub(super) async fn section(
     cluster_query: &ClusterQuery,
     group: &str,
     topic: &TopicName,
-) -> Markup {
+) -> Html {
     let backlog = cluster_query.call(Backlog::of_group(&cluster_query.admin, group, topic)).await;
     let position = position_group(group);
     let needs = (Operation::Write, ResourceType::TransactionalId, position.as_str());

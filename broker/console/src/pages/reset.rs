@@ -8,7 +8,7 @@ use axum::response::Redirect;
 use client::Error;
 use client::admin::{Committed, CommittedOffset, Isolation, OffsetAt};
 use client::health::unread;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
@@ -45,7 +45,7 @@ struct OffsetChange {
 pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let group = find(&context, &cluster_query, &name).await?;
     let steps = match context.fields.get("to") {
@@ -136,7 +136,7 @@ async fn plan(
     Ok(steps)
 }
 
-fn preview(steps: &[OffsetChange]) -> Markup {
+fn preview(steps: &[OffsetChange]) -> Html {
     let head = html! {
         th scope="col" { "Partition" }
         th.number scope="col" { "Offset now" }
@@ -165,7 +165,7 @@ fn preview(steps: &[OffsetChange]) -> Markup {
     scrolling_table("Preview", &head, &body)
 }
 
-fn confirmation(context: &PageContext, group: &str, steps: &[OffsetChange]) -> Markup {
+fn confirmation(context: &PageContext, group: &str, steps: &[OffsetChange]) -> Html {
     let entry = |step: &OffsetChange| {
         format!("{}:{}:{}", step.partition.topic, step.partition.partition, step.to)
     };

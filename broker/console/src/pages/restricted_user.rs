@@ -7,7 +7,7 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 
 use super::context::{PageContext, PageError};
@@ -45,7 +45,7 @@ pub(crate) async fn confine(request: Request, next: Next) -> Response {
 }
 
 /// Lists the topics that the user may read.
-pub(super) async fn page(context: PageContext) -> Markup {
+pub(super) async fn page(context: PageContext) -> Html {
     let image = context.broker.image();
     let may_read = |name: &&str| context.may(Operation::Read, ResourceType::Topic, name);
     let list = || image.topics().iter().map(|topic| topic.name.as_str()).filter(may_read).collect();

@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use pulldown_cmark::HeadingLevel::H3;
 use pulldown_cmark::{Event, Parser, Tag, TagEnd, TextMergeStream};
 
@@ -11,12 +11,12 @@ use super::layout::layout;
 
 const RUNBOOKS: &str = include_str!("../../../../docs/operating/runbooks.md");
 
-pub(super) async fn page() -> Markup {
-    static ARTICLE: LazyLock<Markup> = LazyLock::new(|| html! { article { (render(RUNBOOKS)) } });
+pub(super) async fn page() -> Html {
+    static ARTICLE: LazyLock<Html> = LazyLock::new(|| html! { article { (render(RUNBOOKS)) } });
     layout("Runbooks", "/runbooks", &ARTICLE)
 }
 
-fn render(markdown: &str) -> Markup {
+fn render(markdown: &str) -> Html {
     let mut input = TextMergeStream::new(Parser::new(markdown)).peekable();
     let mut output = Vec::new();
     while let Some(event) = input.next() {
@@ -42,7 +42,7 @@ fn render(markdown: &str) -> Markup {
     let mut page = String::new();
     pulldown_cmark::html::push_html(&mut page, output.into_iter());
     // Like the other pages, this one has no line break before a paragraph.
-    PreEscaped(page.replace("\n<p>", "<p>"))
+    Html::from_already_escaped(page.replace("\n<p>", "<p>"))
 }
 
 /// Resolves a link that is relative to the page of the runbooks.

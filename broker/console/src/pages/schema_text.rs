@@ -3,7 +3,7 @@
 //! A changed line has a sign and a label for screen readers, so that its meaning does not depend on
 //! its color.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemas::{Change, Format, Line, Version, difference};
 
 use super::words;
@@ -25,7 +25,7 @@ struct Text {
 
 /// Renders the changes since an old version, and the text of the shown one. This takes too long for
 /// a thread that serves clients.
-pub(super) fn sections(shown: &Version, old: Option<&Version>) -> Markup {
+pub(super) fn sections(shown: &Version, old: Option<&Version>) -> Html {
     let text = Text::of(shown.format, &shown.schema);
     html! {
         @if let Some(old) = old {
@@ -54,7 +54,7 @@ impl Text {
 }
 
 /// Renders the changed lines, with a few lines around them.
-fn changes(lines: &[Line]) -> Markup {
+fn changes(lines: &[Line]) -> Html {
     let count = |change| lines.iter().filter(|line| line.change == change).count();
     let added = count(Change::Added);
     let removed = count(Change::Removed);
@@ -81,7 +81,7 @@ fn changes(lines: &[Line]) -> Markup {
     }
 }
 
-fn line(line: &Line) -> Markup {
+fn line(line: &Line) -> Html {
     let sign = |sign: &str, label: &str| {
         html! { span aria-hidden="true" { (sign) } span.unseen { (label) } }
     };

@@ -1,6 +1,6 @@
 //! The form of a search for records: one bar, with two menus that open without JavaScript.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::PageContext;
 use super::times;
@@ -29,7 +29,7 @@ const PRESETS: [(&str, &str); 8] = [
 /// The fields in the menu of options that add or hide records.
 const SELECTING_OPTIONS: [&str; 4] = ["topics", "key", "partition", "offset"];
 
-pub(super) fn form(context: &PageContext, topic: &str) -> Markup {
+pub(super) fn form(context: &PageContext, topic: &str) -> Html {
     let fields = &context.fields;
     let text_box = |name: &str, label: &str, hint: &str| {
         html! { input name=(name) value=(fields.text(name)) aria-label=(label) placeholder=(hint) autocomplete="off" spellcheck="false"; }
@@ -51,7 +51,7 @@ pub(super) fn form(context: &PageContext, topic: &str) -> Markup {
     }
 }
 
-fn range_label(fields: &Fields) -> Markup {
+fn range_label(fields: &Fields) -> Html {
     let preset = PRESETS.iter().find(|(since, _)| *since == fields.text("from"));
     let shown = |typed: &str, format: &str| match times::absolute(typed) {
         Some(at) => times::element(at, format),
@@ -66,7 +66,7 @@ fn range_label(fields: &Fields) -> Markup {
     }
 }
 
-fn time_range(context: &PageContext) -> Markup {
+fn time_range(context: &PageContext) -> Html {
     html! {
         div.fields {
             div.presets.whole { @for (since, label) in PRESETS { button name="since" value=(since) { (label) } } }
@@ -77,7 +77,7 @@ fn time_range(context: &PageContext) -> Markup {
     }
 }
 
-fn options(context: &PageContext) -> Markup {
+fn options(context: &PageContext) -> Html {
     html! {
         div.fields {
             (context.input("Also search these topics", "topics", "web-logs, db-logs"))
@@ -101,7 +101,7 @@ fn options(context: &PageContext) -> Markup {
 }
 
 /// Renders the fields that choose the format of values.
-pub(super) fn format_fields(context: &PageContext, label: &str) -> Markup {
+pub(super) fn format_fields(context: &PageContext, label: &str) -> Html {
     let schema = "Avro writer schema. Container files and registered schemas need none.";
     html! {
         (context.select(label, "format", &FORMATS))

@@ -5,7 +5,7 @@ use axum::response::Redirect;
 use bytes::Bytes;
 use client::Error;
 use client::producer::{Producer, ProducerOptions, Record};
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicName};
 
@@ -20,7 +20,7 @@ use crate::submissions::Fields;
 pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     context.begin_query().await?.topic(&name).await?;
     let kinds = [
         ("text", "Text"),

@@ -11,7 +11,7 @@ use client::cluster::Topic;
 use config::catalogue::{self, KeyInfo, Owner};
 use config::{Class, Update};
 use futures::future::join;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::NodeId;
 
@@ -46,7 +46,7 @@ type Line<'a> = (&'a ConfigEntry, Option<&'a KeyInfo>);
 pub(super) async fn of_topic(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let topic = cluster_query.topic(&name).await?;
     let resource = Resource::Topic(name.clone());
@@ -108,7 +108,7 @@ async fn deletion_warning(
     )
 }
 
-pub(super) async fn of_broker(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn of_broker(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let id = broker(&context.fields)?;
     let image = context.broker.image();
@@ -187,7 +187,7 @@ fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<Con
 }
 
 impl SettingsPage<'_> {
-    fn render(&self, entries: Result<Vec<ConfigEntry>, Error>) -> Markup {
+    fn render(&self, entries: Result<Vec<ConfigEntry>, Error>) -> Html {
         let mut entries = match entries {
             Ok(entries) => entries,
             Err(error) => return html! { p.message.partial { (sentence(&error)) } },
@@ -214,11 +214,11 @@ impl SettingsPage<'_> {
         }
     }
 
-    fn broker_field(&self) -> Markup {
+    fn broker_field(&self) -> Html {
         html! { @if let Some(id) = self.context.fields.get("broker") { input type="hidden" name="broker" value=(id); } }
     }
 
-    fn table(&self, lines: &[Line<'_>]) -> Markup {
+    fn table(&self, lines: &[Line<'_>]) -> Html {
         let broker =
             self.context.fields.get("broker").map(|id| format!("&broker={}", percent_encode(id)));
         let (operation, resource, name) = self.needs;
@@ -254,7 +254,7 @@ impl SettingsPage<'_> {
     }
 
     /// Renders the description of a key, and the form that changes it.
-    fn editor(&self, entry: &ConfigEntry) -> Markup {
+    fn editor(&self, entry: &ConfigEntry) -> Html {
         let info = catalogue::find(&entry.name).into_iter().find(|info| info.owner == self.owner);
         let typed = self.context.has_failed.then(|| self.context.fields.text("value"));
         let controls = html! {
@@ -293,7 +293,7 @@ fn section((entry, info): &Line<'_>) -> Option<&'static str> {
     is_default.then(|| section.unwrap_or("Defaults"))
 }
 
-fn value(entry: &ConfigEntry, info: Option<&KeyInfo>) -> Markup {
+fn value(entry: &ConfigEntry, info: Option<&KeyInfo>) -> Html {
     let readable = |value: &str| numbers::setting(&entry.name, value.parse().ok()?, info?.unit());
     html! {
         @match entry.value.as_deref() {

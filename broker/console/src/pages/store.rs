@@ -1,6 +1,6 @@
 //! The sections about the object store. They are empty if the cluster has none.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::extension::{DescribeUploads, PartitionUploads, StoreState};
 use server::Broker;
 
@@ -11,11 +11,11 @@ use crate::query::ClusterQuery;
 use crate::snapshot::ClusterSnapshot;
 
 /// Renders the totals of the brokers that have reported.
-pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Markup {
+pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Html {
     let usages = snapshot.reports().filter_map(|report| report.usage.as_ref());
     let states = Vec::from_iter(usages.filter_map(|usage| usage.store_state()));
     if states.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     let sum = |get: fn(&StoreState) -> i64| states.iter().map(|state| get(state)).sum::<i64>();
     let age_ms = states.iter().filter_map(|state| state.backup_age_ms).min();
@@ -30,15 +30,15 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> Markup {
 }
 
 /// Renders the totals and the partitions of a topic, as far as their leaders respond.
-pub(super) async fn of_topic(broker: &Broker, cluster_query: &ClusterQuery, topic: &str) -> Markup {
+pub(super) async fn of_topic(broker: &Broker, cluster_query: &ClusterQuery, topic: &str) -> Html {
     if broker.config().remote.store_url.is_none() {
-        return Markup::default();
+        return Html::default();
     }
     let request = DescribeUploads { topics: vec![topic.to_owned()] };
     let reported = cluster_query.ask_all(&request, "describe the uploads").await;
     let mut all = Vec::from_iter(reported.into_iter().map(|(_, partition)| partition));
     if all.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     all.sort_by_key(|uploads| uploads.partition);
     all.dedup_by_key(|uploads| uploads.partition);
@@ -53,7 +53,7 @@ pub(super) async fn of_topic(broker: &Broker, cluster_query: &ClusterQuery, topi
     }
 }
 
-fn sizes(local_bytes: i64, remote_bytes: Option<i64>, lag_bytes: i64) -> Markup {
+fn sizes(local_bytes: i64, remote_bytes: Option<i64>, lag_bytes: i64) -> Html {
     html! {
         (tile("On the leaders", numbers::bytes(local_bytes as f64)))
         (tile("In the store", size(remote_bytes.map(i64::unsigned_abs))))
@@ -62,7 +62,7 @@ fn sizes(local_bytes: i64, remote_bytes: Option<i64>, lag_bytes: i64) -> Markup 
 }
 
 /// Renders the size of the records that wait, and the share of those that are uploaded.
-fn lag(remote_bytes: Option<i64>, lag_bytes: i64) -> Markup {
+fn lag(remote_bytes: Option<i64>, lag_bytes: i64) -> Html {
     let share = |done: i64| (100.0 * done as f64 / (done as f64 + lag_bytes as f64)).floor();
     let percent = remote_bytes.filter(|_| lag_bytes > 0).map(share);
     html! {
@@ -74,7 +74,7 @@ fn lag(remote_bytes: Option<i64>, lag_bytes: i64) -> Markup {
     }
 }
 
-fn partitions(all: &[PartitionUploads]) -> Markup {
+fn partitions(all: &[PartitionUploads]) -> Html {
     let head = html! {
         th.number scope="col" { "Partition" }
         th.number.wide scope="col" { "Local start" }

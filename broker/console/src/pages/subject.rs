@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use axum::extract::Path;
 use axum::http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use schemas::{Reference, Version, escape};
 
 use super::context::{PageContext, PageError, with_notes};
@@ -22,7 +22,7 @@ const WORKSPACE_BYTES: usize = 8 << 20;
 pub(super) async fn page(
     Path(subject): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let _permit = REGISTRY_LIMITER.acquire(context.allowance.tenant()).await;
     let _reservation = context.allowance.reserve_for_step(WORKSPACE_BYTES);
     let cluster_query = context.begin_query().await?;
@@ -71,7 +71,7 @@ async fn compatibility(cluster_query: &ClusterQuery, subject: &str) -> Option<St
 }
 
 /// Renders the form that chooses any two versions.
-fn choice(shown: &Version, old: Option<&Version>) -> Markup {
+fn choice(shown: &Version, old: Option<&Version>) -> Html {
     html! {
         form.fields.panel method="get" action=(address(&shown.subject)) {
             label.short { span { "Show version" } input type="number" name="version" min="1" value=(shown.version); }
@@ -81,7 +81,7 @@ fn choice(shown: &Version, old: Option<&Version>) -> Markup {
     }
 }
 
-fn references(shown: &Version) -> Markup {
+fn references(shown: &Version) -> Html {
     let references = &shown.references;
     let head = html! {
         th scope="col" { "Name" }
@@ -115,7 +115,7 @@ async fn versions(
     cluster_query: &ClusterQuery,
     shown: &Version,
     all: &[i32],
-) -> Markup {
+) -> Html {
     let here = address(&shown.subject);
     let pages = format!("{here}?version={}&page=", shown.version);
     let (rows, links) = paging::page(all, context.fields.text("page"), &pages);

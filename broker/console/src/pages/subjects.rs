@@ -2,7 +2,7 @@
 //! see.
 
 use axum::http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use schemas::{RegistryError, escape};
 use server::scheduling::TenantLimiter;
@@ -20,7 +20,7 @@ const PARTS: [(&str, &str); 2] = [("-key", "Keys"), ("-value", "Values")];
 /// Limits the pages that ask the registry at once, and with them the memory for its replies.
 pub(super) static REGISTRY_LIMITER: TenantLimiter = TenantLimiter::new(4, 1);
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let _permit = REGISTRY_LIMITER.acquire(context.allowance.tenant()).await;
     let cluster_query = context.begin_query().await?;
     let content = match cluster_query.ask_registry(cluster_query.registry().subjects()).await {
@@ -36,7 +36,7 @@ pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
 }
 
 /// Renders a page of the subjects that match the search.
-async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup, PageError> {
+async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Html, PageError> {
     let part = context.fields.text("q").trim();
     let wanted = part.to_owned();
     let allowance = context.allowance.clone();
@@ -67,7 +67,7 @@ async fn list(context: &PageContext, mut subjects: Vec<String>) -> Result<Markup
     })
 }
 
-fn table(context: &PageContext, subjects: &[String]) -> Markup {
+fn table(context: &PageContext, subjects: &[String]) -> Html {
     let head = html! { th scope="col" { "Subject" } th scope="col" { "Describes" } };
     let body = html! {
         @for subject in subjects {
@@ -87,7 +87,7 @@ pub(super) fn address(subject: &str) -> String {
 
 /// Renders a link to the topic after which a subject is named, if the topic exists and the user may
 /// describe it.
-pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Markup> {
+pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Html> {
     let (topic, part) =
         PARTS.iter().find_map(|(end, part)| Some((subject.strip_suffix(end)?, part)))?;
     let is_visible = context.may(Operation::Describe, ResourceType::Topic, topic)
@@ -97,7 +97,7 @@ pub(super) fn topic_link(context: &PageContext, subject: &str) -> Option<Markup>
 
 /// Renders the links to the subjects of a topic. A topic's page does not depend on the registry, so
 /// a failure renders nothing.
-pub(super) async fn of_topic(cluster_query: &ClusterQuery, topic: &str) -> Markup {
+pub(super) async fn of_topic(cluster_query: &ClusterQuery, topic: &str) -> Html {
     let registry = cluster_query.registry();
     let mut links = Vec::new();
     for (end, part) in PARTS {

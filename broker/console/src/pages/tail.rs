@@ -122,6 +122,6 @@ impl Tail {
         if rows.is_err() {
             skipped += records.len() as i64;
         }
-        Ok(Update { rows: rows.map(|rows| rows.0).unwrap_or_default(), skipped, notes })
+        Ok(Update { rows: rows.map(maud::Html::into_string).unwrap_or_default(), skipped, notes })
     }
 }

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use client::time_spec::TimeSpec;
 use jiff::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ids::TimestampMs;
 use regex::Regex;
 
@@ -18,28 +18,28 @@ const EXACT: &str = "%FT%T%.3fZ";
 const LABELLED: &str = "%F %H:%M\u{a0}UTC";
 
 /// Renders a time with `strftime`'s notation. The script converts `%F`, `%T`, `%H:%M` and `UTC`.
-pub(super) fn element(at: TimestampMs, format: &str) -> Markup {
+pub(super) fn element(at: TimestampMs, format: &str) -> Html {
     html! { time datetime=(exact(at)) { (utc(at, format)) } }
 }
 
 /// Renders a time to the minute, with its zone.
-pub(super) fn labelled(at: TimestampMs) -> Markup {
+pub(super) fn labelled(at: TimestampMs) -> Html {
     element(at, LABELLED)
 }
 
 /// Renders the timestamp of a record, which its producer may have left out or made up.
-pub(super) fn of_record(at: TimestampMs) -> Markup {
+pub(super) fn of_record(at: TimestampMs) -> Html {
     let is_valid = at.get() >= 0 && Timestamp::from_millisecond(at.get()).is_ok();
     html! { @if is_valid { (element(at, "%F %T%.3f")) } @else { "no time" } }
 }
 
 /// Renders the heading of some times, with their zone.
-pub(super) fn heading(label: &str) -> Markup {
+pub(super) fn heading(label: &str) -> Html {
     html! { span data-zone { (label) " (UTC)" } }
 }
 
 /// Renders a field for a time, whose `type` is `kind`. `typed` is its text from the request.
-pub(super) fn input(label: &str, name: &str, kind: &str, typed: &str, hint: &str) -> Markup {
+pub(super) fn input(label: &str, name: &str, kind: &str, typed: &str, hint: &str) -> Html {
     let at = absolute(typed);
     // A `datetime-local` field would drop a value with an offset.
     let value = at.map_or_else(|| typed.to_owned(), |at| utc(at, "%FT%T%.f"));
@@ -71,7 +71,7 @@ pub(super) fn in_words(at: TimestampMs) -> String {
 }
 
 /// Renders plain text, with an element for each result of [`in_words`] in it.
-pub(super) fn sentence(text: &str) -> Markup {
+pub(super) fn sentence(text: &str) -> Html {
     static TIME: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new("([0-9-]{10} [0-9:]{5})\u{a0}UTC").expect("the pattern is valid")
     });

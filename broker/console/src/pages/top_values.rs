@@ -10,7 +10,7 @@ use std::time::Duration;
 use client::consumer::Record;
 use client::filter;
 use http_server::Allowance;
-use maud::{Markup, html};
+use maud::{Html, html};
 use tokio::time::Instant;
 
 use super::{numbers, words};
@@ -54,7 +54,7 @@ pub(super) async fn list(
     field: &str,
     found: &Found,
     newest_first: bool,
-) -> Markup {
+) -> Html {
     let registered = decode::registered(cluster_query, user, &found.records).await;
     let records = found.records.clone();
     let field = field.to_owned();
@@ -112,7 +112,7 @@ impl ValueCounts {
         }
     }
 
-    fn render(&self, sample: &str) -> Markup {
+    fn render(&self, sample: &str) -> Html {
         let mut top = Vec::from_iter(&self.by_value);
         top.sort_by_key(|(_, count)| Reverse(**count));
         top.truncate(LISTED_MAX);
@@ -125,7 +125,7 @@ impl ValueCounts {
         }
     }
 
-    fn item(&self, value: &str, count: usize) -> Markup {
+    fn item(&self, value: &str, count: usize) -> Html {
         // A filter for a value that was cut off, or that a URL cannot carry, would match nothing.
         let is_lossy = |c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER;
         let is_exact = !value.ends_with('…') && !value.contains(is_lossy);

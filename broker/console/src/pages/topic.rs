@@ -8,7 +8,7 @@ use client::cluster::{Partition, Topic};
 use client::health::Replicas;
 use client::untrusted::command_line;
 use futures::future::join5;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{NodeId, Offset, TopicPartition};
 
@@ -33,7 +33,7 @@ type Sizes = BTreeMap<TopicPartition, i64>;
 pub(super) async fn page(
     Path(name): Path<String>,
     context: PageContext,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let topic = cluster_query.topic(&name).await?;
     let all: Vec<TopicPartition> = topic.topic_partitions().collect();
@@ -84,7 +84,7 @@ pub(super) async fn page(
 }
 
 /// Renders the name of a topic, and the links to its pages. `here` is the label of the current one.
-pub(super) fn heading(name: &str, here: &str) -> Markup {
+pub(super) fn heading(name: &str, here: &str) -> Html {
     let pages = [
         ("", "Overview"),
         ("/records", "Records"),
@@ -104,7 +104,7 @@ pub(super) async fn sizes(cluster_query: &ClusterQuery, all: &[TopicPartition]) 
     cluster_query.get_all(requests).await.into_iter().flatten().collect()
 }
 
-fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Html {
     let records: i64 = extents.values().map(|(start, end)| end.get() - start.get()).sum();
     let count = topic.partitions.len();
     let at_least = |known: usize| if known < count { "≥\u{a0}" } else { "" };
@@ -120,9 +120,9 @@ fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
 
 /// Renders the tiles that say how long records are kept, if the user may see the topic's
 /// configuration.
-fn retention(context: &PageContext, topic: &Topic) -> Markup {
+fn retention(context: &PageContext, topic: &Topic) -> Html {
     if !context.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
-        return Markup::default();
+        return Html::default();
     }
     let config = context.broker.partitions().resolve_topic(&context.broker.image(), &topic.name);
     let policy = &config.cleanup_policy;
@@ -145,7 +145,7 @@ fn retention(context: &PageContext, topic: &Topic) -> Markup {
 }
 
 /// Draws the sum of the topic's traffic on all brokers.
-fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Markup {
+fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Html {
     let mut histories = Vec::new();
     let mut missing = Vec::new();
     for (id, answer) in answers {
@@ -169,7 +169,7 @@ fn charts(answers: Vec<(NodeId, PeerResponse<Vec<Rates>>)>) -> Markup {
 }
 
 /// Renders a table of partitions. Its bars show how evenly they are filled.
-fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Html {
     let largest = sizes.values().copied().max().unwrap_or(0).max(1);
     let head = html! {
         th.number scope="col" { "Partition" }
@@ -206,7 +206,7 @@ fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
     scrolling_table("Partitions", &head, &body)
 }
 
-fn replicas(partition: &Partition) -> Markup {
+fn replicas(partition: &Partition) -> Html {
     let is_in_sync = |id: &NodeId| partition.in_sync.contains(id);
     html! {
         @for id in &partition.replicas {

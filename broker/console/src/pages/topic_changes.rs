@@ -5,7 +5,7 @@ use axum::response::Redirect;
 use client::Error;
 use client::admin::{Admin, Election};
 use client::cluster::Topic;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::ErrorCode;
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{NodeId, PartitionIndex, TopicPartition};
@@ -17,7 +17,7 @@ use super::layout::percent_encode;
 use crate::query::require_topic;
 
 /// Renders the forms that belong below the table of partitions.
-pub(super) fn partition_forms(context: &PageContext, topic: &Topic) -> Markup {
+pub(super) fn partition_forms(context: &PageContext, topic: &Topic) -> Html {
     let name = &topic.name;
     let count = topic.partitions.len() as i64;
     let add = html! {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
 use client::health::Condition;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 use protocol::ids::TopicName;
 use serde::Deserialize;
@@ -156,7 +156,7 @@ fn order(topics: &mut [&TopicRow], by: Sort) {
 }
 
 /// Renders the table. If there are query parameters, its headings are links that change the order.
-pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Markup {
+pub(super) fn table(topics: &[&TopicRow], params: Option<&Params>) -> Html {
     let heading = |name: &str, key: &str, sort: Sort, class: &str| {
         let (is_current, others) = match params {
             Some(params) => (params.sort == sort, others(params)),

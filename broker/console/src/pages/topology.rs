@@ -1,7 +1,7 @@
 //! The part of a group's page that shows the topics and tasks of a streams group.
 
 use client::admin::{GroupDescription, GroupMember, GroupType};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::PageContext;
 use super::layout::scrolling_table;
@@ -11,7 +11,7 @@ pub(super) fn section(
     context: &PageContext,
     group: &GroupDescription,
     members: &[GroupMember],
-) -> Markup {
+) -> Html {
     if !matches!(group.group_type, GroupType::Streams(_)) {
         return html! {};
     }

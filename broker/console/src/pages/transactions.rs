@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::admin::{Isolation, OffsetAt, TransactionDescription, TransactionFilter};
 use client::cluster::TopicSelection;
 use futures::future::join;
-use maud::{Markup, html};
+use maud::{Html, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, TimestampMs, TopicName, TopicPartition};
 
@@ -26,7 +26,7 @@ type Open = Vec<(String, TransactionDescription)>;
 /// see it.
 type Blocked = (TopicPartition, Offset, Option<BlockingTransaction>);
 
-pub(super) async fn page(context: PageContext) -> Result<Markup, PageError> {
+pub(super) async fn page(context: PageContext) -> Result<Html, PageError> {
     let cluster_query = context.begin_query().await?;
     let (open, blocked) =
         Box::pin(join(open(&cluster_query), blocked(&context, &cluster_query))).await;
@@ -122,7 +122,7 @@ fn since(context: &PageContext, time: TimestampMs) -> Duration {
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }
 
-fn open_table(context: &PageContext, open: &Open) -> Markup {
+fn open_table(context: &PageContext, open: &Open) -> Html {
     let head = html! {
         th scope="col" { "Transactional id" }
         th scope="col" { "State" }
@@ -146,7 +146,7 @@ fn open_table(context: &PageContext, open: &Open) -> Markup {
     scrolling_table("Open transactions", &head, &body)
 }
 
-fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Markup {
+fn blocked_table(context: &PageContext, blocked: &[Blocked], open: &Open) -> Html {
     let head = html! {
         th scope="col" { "Partition" }
         th.number.wide scope="col" { "From offset" }

@@ -6,7 +6,7 @@ use client::warnings::{
     Advertised, Certificate, Clock, Disk, Facts, Listener, Load, Replication, Store, Topic, Warning,
 };
 use engine::metadata::ConfigValues;
-use maud::{Markup, html};
+use maud::{Html, html};
 use server::Broker;
 
 use super::findings::with_code;
@@ -17,7 +17,7 @@ use crate::snapshot::{ClusterSnapshot, Member};
 
 /// Renders the warnings. They are collapsed unless one is critical, because some may be accepted
 /// risks.
-pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Markup {
+pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Html {
     let warnings = facts(broker, snapshot, viewer).warnings();
     let Some(first) = warnings.first() else { return html! {} };
     html! {

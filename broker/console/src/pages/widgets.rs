@@ -3,29 +3,29 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use client::health::Condition;
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 use super::layout::layout;
 use super::numbers;
 use crate::report::Disk;
 
 /// Renders the heading of a page, after a link to the list that leads to it.
-pub(super) fn title(path: &str, list: &str, name: &str) -> Markup {
+pub(super) fn title(path: &str, list: &str, name: &str) -> Html {
     html! { div.trail { a href=(path) { (list) } h1 { (name) } } }
 }
 
 /// Renders a tile for a `dl.tiles`.
-pub(super) fn tile(name: &str, value: impl Render) -> Markup {
+pub(super) fn tile(name: &str, value: impl ToHtml) -> Html {
     html! { div { dt { (name) } dd { (value) } } }
 }
 
 /// Renders a short label. `tone` is `good`, `degraded`, `critical` or `planned`.
-pub(super) fn badge(tone: &str, text: &str) -> Markup {
+pub(super) fn badge(tone: &str, text: &str) -> Html {
     html! { span class={ "badge " (tone) } { (text) } }
 }
 
 /// Renders the condition of a partition, or the worst condition in a topic.
-pub(super) fn health(condition: Option<Condition>) -> Markup {
+pub(super) fn health(condition: Option<Condition>) -> Html {
     match condition {
         None => badge("good", "healthy"),
         Some(Condition::Offline) => badge("critical", "offline"),
@@ -38,7 +38,7 @@ pub(super) fn health(condition: Option<Condition>) -> Markup {
 }
 
 /// Renders how full a file system is.
-pub(super) fn fullness(disk: Option<Disk>) -> Markup {
+pub(super) fn fullness(disk: Option<Disk>) -> Html {
     let Some(disk) = disk.filter(|disk| disk.total_bytes > 0) else { return html! { "–" } };
     let percent = (100.0 * (1.0 - disk.free_bytes as f64 / disk.total_bytes as f64)).round();
     html! {

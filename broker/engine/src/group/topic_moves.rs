@@ -153,7 +153,7 @@ impl PendingMoves {
         match (leaving, self.returning.get(topic)) {
             (Some((_, next)), _) => Some(next),
             (None, Some(to)) if !self.is_leaving() => to.as_ref(),
-            (None, _) => Some(topic).filter(|_| !self.is_deleted(topic)),
+            (None, _) => (!self.is_deleted(topic)).then_some(topic),
         }
     }
 

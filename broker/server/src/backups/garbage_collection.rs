@@ -235,20 +235,17 @@ impl GarbageCollection {
         name: ObjectName,
     ) -> Result<bool, ApiError> {
         let damage = self.image.remote().damage();
-        let was_damaged;
-        let identity;
-        match &name {
+        let (was_damaged, identity) = match &name {
             ObjectName::RemoteSegment(name) => {
                 let offsets = RemoteOffsetRange::of_remote_segment(name);
                 let segment = &name.remote_segment;
-                was_damaged = damage.remote_segments().overlaps(offsets);
-                identity = (segment.epoch_range.number, segment.first.get());
+                let was_damaged = damage.remote_segments().overlaps(offsets);
+                (was_damaged, (segment.epoch_range.number, segment.first.get()))
             }
             ObjectName::IncrementalSegment(name) => {
-                was_damaged = damage.has_object(&name.key());
-                identity = (name.number, 0);
+                (damage.has_object(&name.key()), (name.number, 0))
             }
-        }
+        };
         // The objects are hashed into one slot for each collection of a scrub interval. So each
         // is read once in that interval, without a record of when it was read last.
         let config = backups.node.config();

@@ -207,16 +207,17 @@ fn request(
         let name = WireTopicName(StrBytes::from_string(topic.to_string()));
         let id = image.topic(topic).map(|known| Bytes::copy_from_slice(known.id.0.as_bytes()));
         let unknown_tagged_fields = id.map(|id| (tags::MARKED_TOPIC, id)).into_iter().collect();
-        WritableTxnMarkerTopic { name, partition_indexes: partitions, unknown_tagged_fields }
+        WritableTxnMarkerTopic::default()
+            .with_name(name)
+            .with_partition_indexes(partitions)
+            .with_unknown_tagged_fields(unknown_tagged_fields)
     });
-    let marker = WritableTxnMarker {
-        producer_id: WireProducerId(markers.producer.id.get()),
-        producer_epoch: markers.producer.epoch.get(),
-        transaction_result: markers.outcome == Outcome::Commit,
-        topics: topics.collect(),
-        coordinator_epoch,
-        transaction_version: if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 },
-        ..WritableTxnMarker::default()
-    };
+    let marker = WritableTxnMarker::default()
+        .with_producer_id(WireProducerId(markers.producer.id.get()))
+        .with_producer_epoch(markers.producer.epoch.get())
+        .with_transaction_result(markers.outcome == Outcome::Commit)
+        .with_topics(topics.collect())
+        .with_coordinator_epoch(coordinator_epoch)
+        .with_transaction_version(if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 });
     WriteTxnMarkersRequest::default().with_markers(vec![marker])
 }

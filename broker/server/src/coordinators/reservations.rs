@@ -16,7 +16,7 @@ use std::time::Duration;
 use engine::coordinator::PartitionMachine;
 use engine::group::GroupId;
 use engine::txn::TransactionalId;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use protocol::ErrorCode;
 use tokio::time::sleep;
 
@@ -63,8 +63,11 @@ impl Reservations {
     /// Reserves memory for the ids that a coordinator has loaded, unless a tenant still has a
     /// reservation for them.
     pub(super) fn inherit(&self, footprints: Vec<(Arc<str>, usize)>) {
+        let mut by_id = self.by_id.lock();
         for (id, bytes) in footprints {
-            self.by_id.lock().entry(id).or_insert_with(|| self.stored.inherit(CATEGORY, bytes));
+            by_id.entry(id).or_insert_with(|| self.stored.inherit(CATEGORY, bytes));
+            // The mutex is not fair: a plain unlock would not let a waiting request in.
+            MutexGuard::bump(&mut by_id);
         }
     }
 

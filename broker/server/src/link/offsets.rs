@@ -44,10 +44,12 @@ type OffsetsToCommit = Vec<(TopicPartition, CommittedOffset)>;
 
 /// Runs until it is aborted.
 pub(super) async fn run(manager: Arc<LinkManager>, source: Arc<LinkSource>) {
-    for count in 0_u64.. {
+    let mut count = 0_u64;
+    loop {
         let outcome =
             Box::pin(sync_once(&manager, &source, count.is_multiple_of(SYNCS_PER_REFRESH))).await;
         source.set_problems("offsets", outcome.unwrap_or_else(|problem| vec![problem]));
+        count += 1;
         sleep(INTERVAL).await;
     }
 }

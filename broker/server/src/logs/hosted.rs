@@ -390,7 +390,7 @@ impl HostedPartition {
             flush_state::SYNCING => Some(flush_state::SYNCING_AND_DIRTY),
             _ => None,
         };
-        self.flush.fetch_update(Ordering::AcqRel, Ordering::Acquire, step) == Ok(flush_state::IDLE)
+        self.flush.try_update(Ordering::AcqRel, Ordering::Acquire, step) == Ok(flush_state::IDLE)
     }
 
     /// Marks the partition for a lazy sync, which no request waits for. Returns `false` if it was
@@ -416,7 +416,7 @@ impl HostedPartition {
             flush_state::SYNCING_AND_DIRTY => Some(flush_state::QUEUED),
             _ => Some(flush_state::IDLE),
         };
-        self.flush.fetch_update(Ordering::AcqRel, Ordering::Acquire, step)
+        self.flush.try_update(Ordering::AcqRel, Ordering::Acquire, step)
             == Ok(flush_state::SYNCING_AND_DIRTY)
     }
 }

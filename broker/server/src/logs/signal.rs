@@ -55,7 +55,7 @@ impl Wake for Signal {
 
     fn wake_by_ref(self: &Arc<Self>) {
         let before =
-            self.left.fetch_update(Ordering::AcqRel, Ordering::Acquire, |left| left.checked_sub(1));
+            self.left.try_update(Ordering::AcqRel, Ordering::Acquire, |left| left.checked_sub(1));
         if before == Ok(1) {
             self.waker.wake();
         }

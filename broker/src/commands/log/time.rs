@@ -15,7 +15,7 @@ fn in_zone(at: TimestampMs, zone: TimeZone) -> String {
         return "-".into();
     }
     match jiff::Timestamp::from_millisecond(at.get()) {
-        Ok(known) => known.to_zoned(zone).strftime("%FT%T%.3f%:z").to_string(),
+        Ok(known) => known.to_zoned_datetime(zone).strftime("%FT%T%.3f%:z").to_string(),
         Err(_) => format!("{at} ms"),
     }
 }

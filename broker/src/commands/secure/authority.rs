@@ -105,8 +105,9 @@ fn params(name: &str, hosts: &[&str]) -> Result<CertificateParams, Error> {
     params.distinguished_name.push(DnType::CommonName, name);
     // The clocks of other machines may be behind.
     let yesterday = Timestamp::now() - SignedDuration::from_hours(24);
-    params.not_before = SystemTime::from(yesterday).into();
-    let year = i32::from(yesterday.to_zoned(TimeZone::UTC).year());
+    let not_before = SystemTime::try_from(yesterday).expect("a Unix clock can show yesterday");
+    params.not_before = not_before.into();
+    let year = i32::from(yesterday.to_zoned_datetime(TimeZone::UTC).year());
     params.not_after = date_time_ymd(year + YEARS, 1, 1);
     Ok(params)
 }

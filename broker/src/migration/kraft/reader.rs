@@ -64,7 +64,7 @@ fn newest_snapshot(
         let is_initial = position.offset == Offset::ZERO;
         batches.retain(|batch| !is_initial || batch.header().is_control());
         let replay = replay_snapshot(&batches).map_err(|problem| failed(&path, problem))?;
-        return Ok((replay, Some(*position).filter(|_| !is_initial)));
+        return Ok((replay, (!is_initial).then_some(*position)));
     }
     Ok((Replay::default(), None))
 }

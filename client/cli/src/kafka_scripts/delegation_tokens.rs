@@ -255,5 +255,5 @@ fn print(tokens: &[DelegationToken], output: &mut Output) {
 /// Formats a time in the local time zone, like Java.
 fn date(millis: i64) -> String {
     let time = Timestamp::from_millisecond(millis).unwrap_or_default();
-    time.to_zoned(TimeZone::system()).strftime("%Y-%m-%dT%H:%M").to_string()
+    time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M").to_string()
 }

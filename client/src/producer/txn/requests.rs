@@ -103,7 +103,7 @@ impl Coordinator<'_> {
             .with_group_id(group_id.into())
             .with_producer_id(wire(id))
             .with_producer_epoch(epoch.get())
-            .with_generation_id(group.generation)
+            .with_generation_id_or_member_epoch(group.generation)
             .with_member_id(text(&group.member))
             .with_group_instance_id(group.instance.as_deref().map(text))
             .with_topics(topics(offsets));

@@ -1,10 +1,11 @@
 //! Reads the first frame of lz4 data, as Java's reader does.
 //!
-//! The library's decoder differs from it in three ways. It accepts a frame without an end mark,
-//! it reports an empty block as the end of the data, and it continues with the next frame if it is
+//! The library's decoder differs from it. It rejects an empty uncompressed block, it reports an
+//! empty compressed block as the end of the data, and it continues with the next frame if it is
 //! read again. Two readers of a batch could then see different records.
 
-use std::io::{self, Read};
+use std::borrow::Cow;
+use std::io::{self, Cursor, Read};
 
 use lz4_flex::frame::FrameDecoder;
 
@@ -18,17 +19,19 @@ pub(super) const HAS_CONTENT_SIZE: u8 = 0b1000;
 pub(super) const HAS_CONTENT_CHECKSUM: u8 = 0b100;
 /// The bit of a block's size that marks it as uncompressed.
 pub(super) const UNCOMPRESSED: u32 = 1 << 31;
+/// The size of an empty uncompressed block, and its checksum, which only some frames have.
+const EMPTY_BLOCK: [u8; 8] = [0, 0, 0, 0x80, 0x05, 0x5d, 0xcc, 0x02];
 
 /// Decompresses one frame, and ignores the data after it.
 pub(super) struct Lz4Reader<'a> {
-    decoder: FrameDecoder<&'a [u8]>,
+    decoder: FrameDecoder<Cursor<Cow<'a, [u8]>>>,
 }
 
 impl<'a> Lz4Reader<'a> {
     /// Fails unless `data` begins with a complete frame.
     pub(super) fn new(data: &'a [u8]) -> io::Result<Self> {
         match first_frame(data) {
-            Some(frame) => Ok(Self { decoder: FrameDecoder::new(frame) }),
+            Some(frame) => Ok(Self { decoder: FrameDecoder::new(Cursor::new(frame)) }),
             None => Err(io::Error::other("it does not begin with a complete frame")),
         }
     }
@@ -42,32 +45,47 @@ impl Read for Lz4Reader<'_> {
         loop {
             // A read that returns nothing has consumed an empty block, or the end mark.
             let len = self.decoder.read(out)?;
-            if len > 0 || self.decoder.get_ref().is_empty() {
+            let input = self.decoder.get_ref();
+            if len > 0 || input.position() == input.get_ref().len() as u64 {
                 return Ok(len);
             }
         }
     }
 }
 
-/// Finds the end of the first frame from the sizes of its blocks. The decoder checks the rest, and
-/// refuses a frame with a dictionary id.
-fn first_frame(data: &[u8]) -> Option<&[u8]> {
+/// Returns the first frame, whose end follows from the sizes of its blocks. A frame with empty
+/// uncompressed blocks is copied without them. The decoder checks the rest, and refuses a frame
+/// with a dictionary id.
+fn first_frame(data: &[u8]) -> Option<Cow<'_, [u8]>> {
     let mut rest = data.strip_prefix(&MAGIC)?;
     let flags = *rest.first()?;
     let len_if = |flag: u8, len: usize| if flags & flag == 0 { 0 } else { len };
 
     // The flags, the block descriptor and the header's checksum take a byte each.
     rest = rest.get(3 + len_if(HAS_CONTENT_SIZE, 8)..)?;
+    let mut copy = Vec::new();
+    let mut copied_until = 0;
     loop {
+        let block_start = data.len() - rest.len();
         let size = u32::from_le_bytes(*rest.split_off(..4)?.first_chunk()?);
         if size == 0 {
             break;
         }
         let block_len = (size & !UNCOMPRESSED) as usize;
         rest = rest.get(block_len + len_if(HAS_BLOCK_CHECKSUMS, 4)..)?;
+        let block_end = data.len() - rest.len();
+        if EMPTY_BLOCK.starts_with(&data[block_start..block_end]) {
+            copy.extend_from_slice(&data[copied_until..block_start]);
+            copied_until = block_end;
+        }
     }
     rest = rest.get(len_if(HAS_CONTENT_CHECKSUM, 4)..)?;
-    data.get(..data.len() - rest.len())
+    let uncopied = &data[copied_until..data.len() - rest.len()];
+    if copied_until == 0 {
+        return Some(Cow::Borrowed(uncopied));
+    }
+    copy.extend_from_slice(uncopied);
+    Some(Cow::Owned(copy))
 }
 
 #[cfg(test)]
@@ -95,6 +113,8 @@ mod tests {
                 });
             let mut encoder = FrameEncoder::with_frame_info(frame_info, Vec::new());
             encoder.write_all(RECORDS).expect("it compresses");
+            // Otherwise, every frame would get a content size.
+            encoder.flush().expect("it compresses");
             frames.push(encoder.finish().expect("it compresses"));
         }
         frames
@@ -133,6 +153,22 @@ mod tests {
             let data = [header, empty, block, empty, block, empty, end_mark].concat();
             assert_contents(&data, &RECORDS.repeat(2));
         }
+    }
+
+    #[test]
+    fn the_checksum_of_an_empty_block_is_verified() {
+        let frame_info = FrameInfo::new().block_checksums(true);
+        let mut encoder = FrameEncoder::with_frame_info(frame_info, Vec::new());
+        encoder.write_all(RECORDS).expect("it compresses");
+        encoder.flush().expect("it compresses");
+        let frame = encoder.finish().expect("it compresses");
+        let (header, blocks) = frame.split_at(7);
+        let with_checksum =
+            |checksum: u32| [header, &[0, 0, 0, 0x80], &checksum.to_le_bytes(), blocks].concat();
+
+        let checksum = twox_hash::XxHash32::oneshot(0, &[]);
+        assert_contents(&with_checksum(checksum), RECORDS);
+        assert!(decompress(Compression::Lz4, &with_checksum(checksum + 1).into(), 1000).is_err());
     }
 
     /// Regression: records end with a zero, which was taken for the first byte of the end mark.

@@ -282,6 +282,9 @@ fn compress_stream<W: Write>(
                 FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB);
             let mut encoder = FrameEncoder::with_frame_info(frame_info, out);
             io::copy(input, &mut encoder)?;
+            // Otherwise, the header of a single block gets a content size, which Kafka's clients
+            // before 0.10 reject (KIP-57).
+            encoder.flush()?;
             Ok(encoder.finish()?)
         }
         Compression::Zstd => {

@@ -25,7 +25,8 @@ pub enum Program {
     KafkaJs,
     /// The Go module with this path.
     Go(&'static str),
-    /// The Python package with this name. Its releases before 2.0 run on Python 3.6.
+    /// The Python package with this name. Its releases before 2.0 run on Python 3.6, and the others
+    /// on 3.11.
     Python(&'static str),
 }
 
@@ -56,7 +57,7 @@ fn java(versions: &[&str]) -> Result<Command> {
     let jars = commands::maven_jars("release-java", &artifacts)?;
     let shared = [commands::JAVA_LOGGER, "javax.xml.bind:jaxb-api:2.3.1"];
     let shared = commands::maven("release-java-shared", &shared)?;
-    let mut java = jvm();
+    let mut java = jvm()?;
     java.arg(format!("-Djars={}", jars.display()));
     java.arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=error").arg("-cp");
     java.arg(commands::java_classes("release-java", "releases/java", "Releases", &shared)?);
@@ -70,16 +71,16 @@ fn spark(name: &str, version: &str) -> Result<Command> {
         .map(|part| format!("org.apache.spark:spark-{part}_{scala}:{version}"));
     let jars = commands::maven(name, &[&sql, &kafka])?;
     let classes = commands::java_classes(name, "releases/spark", "Spark", &jars)?;
-    let mut java = jvm();
+    let mut java = jvm()?;
     java.args(SPARK_OPENS.map(|package| format!("--add-opens=java.base/{package}=ALL-UNNAMED")));
     java.args(["-cp", &classes, "Spark"]).env("SPARK_LOCAL_IP", "127.0.0.1");
     Ok(java)
 }
 
-fn jvm() -> Command {
-    let mut java = Command::new("java");
+fn jvm() -> Result<Command> {
+    let mut java = Command::new(conda::old_java()?);
     java.args(["-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
-    java
+    Ok(java)
 }
 
 fn kafkajs(name: &str, version: &str) -> Result<Command> {
@@ -92,16 +93,16 @@ fn kafkajs(name: &str, version: &str) -> Result<Command> {
 
 fn python(name: &str, package: &str, script: &str, version: &str) -> Result<Command> {
     let package = &format!("{package}=={version}");
-    let (interpreter, packages) = if is_at_least(version, "2") {
-        ("python3".into(), commands::python_packages(name, &[package])?)
+    let mut python = if is_at_least(version, "2") {
+        commands::old_python_with(name, &[package])?
     } else {
         let wheel = ["--python-version=3.6", "--abi=cp36m", "--only-binary=:all:", package];
         let environment = conda::environment("python-3.6", &["python=3.6"])?;
-        (environment.join("bin/python"), commands::python_packages(name, &wheel)?)
+        let mut python = Command::new(environment.join("bin/python"));
+        python.env("PYTHONPATH", commands::python_packages(name, &wheel)?);
+        python
     };
-    let mut python = Command::new(interpreter);
     python.arg("-B").arg(commands::sources(&format!("releases/python/{script}.py")));
-    python.env("PYTHONPATH", packages);
     Ok(python)
 }
 

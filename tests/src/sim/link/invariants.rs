@@ -36,7 +36,8 @@ const INSPECTOR: u32 = 61;
 /// - No committed offset is beyond the end of the log in the same cluster.
 pub(super) async fn watch(pair: &Pair) {
     let mut sides = [&pair.source, &pair.target].map(|world| (world, Commits::default()));
-    for tick in 0_u32.. {
+    let mut tick = 0_u32;
+    loop {
         sleep(TICK).await;
         let is_at_source = pair.state().is_none_or(|state| state.is_copy());
         let origin = if is_at_source { &pair.source } else { &pair.target };
@@ -46,6 +47,7 @@ pub(super) async fn watch(pair: &Pair) {
                 commits.check(world);
             }
         }
+        tick += 1;
     }
 }
 

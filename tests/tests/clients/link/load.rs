@@ -80,7 +80,7 @@ impl Writer {
 }
 
 fn steady(verb: &str, bootstrap: &str, numbers: &[u64]) -> Command {
-    let peer = Peer::python("confluent-kafka", "steady.py", &["confluent-kafka==2.16.1"]);
+    let peer = Peer::python("confluent-kafka", "steady.py", &["confluent-kafka==2.16.2"]);
     let mut command = peer.expect("librdkafka").into_command();
     command.args([verb, bootstrap, TOPIC]).args(numbers.iter().map(u64::to_string));
     command

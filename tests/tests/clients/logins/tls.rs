@@ -41,18 +41,18 @@ fn only_tls_1_2_and_1_3_are_accepted() {
 /// results with Mozilla's recommendation.
 #[test]
 fn sslyze_finds_no_weakness() {
-    let scanner = python_packages("sslyze", &["sslyze==6.3.1"]).expect("sslyze");
+    let scanner = python_packages("sslyze", &["sslyze==7.1.0"]).expect("sslyze");
     let secured = Secured::start();
     let mut sslyze = Command::new("python3");
-    sslyze.env("PYTHONPATH", scanner).args(["-m", "sslyze", "--mozilla_config", "intermediate"]);
+    sslyze.env("PYTHONPATH", scanner).args(["-m", "sslyze", "--tls_config", "intermediate"]);
     let address = secured.address("SASL_SSL").replace("127.0.0.1", "localhost");
     sslyze.args(["--certinfo_ca_file", &secured.authority(), &address]);
     let (_, output) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
-    let (_, rating) = output.split_once("Mozilla's \"intermediate\"").expect("a rating");
+    let (_, rating) = output.split_once("COMPLIANCE AGAINST TLS CONFIGURATION").expect("a rating");
     // The certificate authority, not the broker, decides what the certificate contains.
     let weaknesses = rating.lines().filter(|line| line.trim().starts_with("* "));
     let weaknesses: Vec<_> = weaknesses.filter(|line| !line.contains("certificate_")).collect();
-    assert!(weaknesses.is_empty() && rating.contains(": "), "{output}");
+    assert!(weaknesses.is_empty() && rating.contains("ompliant."), "{output}");
 }
 
 /// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the

@@ -4,7 +4,6 @@ mod hostile;
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -22,7 +21,7 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::peers::python_packages;
+use sapwood_tests::peers::old_python_with;
 use sapwood_tests::process::{
     Cluster, Sapwood, free_port, run_checked, run_sapwood, wait, workspace,
 };
@@ -37,14 +36,13 @@ fn run(scenario: &str) -> Sapwood {
     let broker = Sapwood::start().expect("a broker");
     let packages = [
         "kafka-python==2.0.2",
-        "confluent-kafka==2.16.1",
+        "confluent-kafka==2.16.2",
         "python-snappy==0.7.3",
         "lz4==4.4.5",
         "xxhash==3.5.0",
     ];
-    let packages = python_packages("message-sets", &packages).expect("the clients");
-    let mut python = Command::new("python3");
-    python.arg(workspace().join("tests/peers/python/message_sets.py")).env("PYTHONPATH", packages);
+    let mut python = old_python_with("message-sets", &packages).expect("the clients");
+    python.arg(workspace().join("tests/peers/python/message_sets.py"));
     python.args([&broker.address().to_string(), scenario]);
     run_checked("message_sets.py", &mut python, LIMIT).expect(scenario);
     broker

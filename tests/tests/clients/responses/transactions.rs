@@ -34,7 +34,10 @@ pub(crate) fn all(session: &mut Session) {
     let non_member = current.commit_offset().with_group_id(group("classic"));
     for version in session.versions(ApiKey::TxnOffsetCommit).filter(|version| *version >= 3) {
         session.prepare(3, &current.add_offsets().with_group_id(group("classic")));
-        let member = non_member.clone().with_member_id(text("unknown")).with_generation_id(1);
+        let member = non_member
+            .clone()
+            .with_member_id(text("unknown"))
+            .with_generation_id_or_member_epoch(1);
         session.check("unknown member", version, &member);
     }
     session.every("fenced", |_| fenced.end(true));

@@ -21,7 +21,7 @@ use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_checked, wait};
 const LIMIT: Duration = Duration::from_secs(120);
 
 fn librdkafka(topic: &str, settings: &[String]) -> Command {
-    let packages = ["confluent-kafka==2.16.1"];
+    let packages = ["confluent-kafka==2.16.2"];
     let peer = Peer::python("confluent-kafka", "round_trip.py", &packages).expect("librdkafka");
     let mut python = peer.into_command();
     python.arg(topic).args(settings);

@@ -231,8 +231,7 @@ fn forged_forms_are_refused(root: &ConsoleClient, other_token: &str) {
 /// Asks to continue as a user from 10.1.2.3. Returns whether the broker has confirmed it.
 fn impersonates(client: &mut RawClient, principal: &str) -> bool {
     let user = Impersonation { principal: principal.into(), address: [10, 1, 2, 3].into() };
-    let request =
-        ApiVersionsRequest { unknown_tagged_fields: user.to_fields(), ..Default::default() };
+    let request = ApiVersionsRequest::default().with_unknown_tagged_fields(user.to_fields());
     let request =
         request.with_client_software_name("t".into()).with_client_software_version("1".into());
     let response = client.call(4, &request);

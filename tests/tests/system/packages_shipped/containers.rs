@@ -97,7 +97,7 @@ fn testcontainers_starts_the_image_in_java_go_and_python() {
         ["org.testcontainers:testcontainers-kafka:2.0.5", "org.slf4j:slf4j-simple:1.7.36"];
     let jars = maven("testcontainers-java", &artifacts).expect("the Java module");
     let classes = java_classes("testcontainers", "testcontainers", "Start", &jars).expect("javac");
-    let python = python_packages("testcontainers-python", &["testcontainers==4.15.0"])
+    let python = python_packages("testcontainers-python", &["testcontainers==4.16.0"])
         .expect("the Python module");
     let go = go_program("testcontainers").expect("the Go module").display().to_string();
     for (program, containers) in [

@@ -107,7 +107,7 @@ fn binary_in_image(out: &Path, architecture: &str) -> String {
 
 fn check_sbom(path: &Path, digest: &str) {
     let validator =
-        python_packages("cyclonedx", &["cyclonedx-python-lib[json-validation]==11.0.0"]);
+        python_packages("cyclonedx", &["cyclonedx-python-lib[json-validation]==11.14.0"]);
     let mut python = Command::new("python3");
     python
         .env("PYTHONPATH", validator.expect("the validator"))

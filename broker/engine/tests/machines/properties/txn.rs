@@ -121,7 +121,7 @@ impl Clients {
                 // Half of the requests use transaction version 2.
                 let fresh = ProducerId(i64::try_from(ticket.0).expect("a small number"));
                 let next = producer.next().unwrap_or(Producer::first(fresh));
-                let next = Some(next).filter(|_| variant.is_multiple_of(2));
+                let next = variant.is_multiple_of(2).then_some(next);
                 EndTransaction { id, producer, outcome, next }.into()
             }
             14 => DescribeTransaction { id }.into(),

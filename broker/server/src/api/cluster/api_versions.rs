@@ -126,7 +126,7 @@ fn check_expected_node(
     cluster_id: &str,
     node_id: NodeId,
 ) -> Result<(), ErrorCode> {
-    let node = Some(request.node_id).filter(|node| node.get() >= 0);
+    let node = Some(NodeId(request.node_id)).filter(|node| node.get() >= 0);
     match (request.cluster_id.as_deref(), node) {
         (None, None) => Ok(()),
         (Some(cluster), Some(node)) if cluster == cluster_id && node == node_id => Ok(()),
@@ -178,7 +178,7 @@ mod tests {
         let check = |cluster: Option<&str>, node| {
             let cluster = cluster.map(|id| protocol::StrBytes::from_string(id.to_owned()));
             let request = ApiVersionsRequest::default().with_cluster_id(cluster);
-            check_expected_node(&request.with_node_id(NodeId(node)), "ours", NodeId(1))
+            check_expected_node(&request.with_node_id(node), "ours", NodeId(1))
         };
         assert_eq!(check(None, -1), Ok(()));
         assert_eq!(check(Some("ours"), 1), Ok(()));

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use protocol::clock_skew::ClockSkew;
-use protocol::cordon::with_cordon;
 use protocol::ids::{PartitionIndex, TopicName};
 use protocol::log_end::LogEnd;
 use protocol::log_growth::LogGrowth;
@@ -71,8 +70,8 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         let result = result
             .with_unknown_tagged_fields(fields)
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
-            .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
-        let result = with_cordon(result, broker.partitions.is_cordoned(dir.id));
+            .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)))
+            .with_is_cordoned(broker.partitions.is_cordoned(dir.id));
         if is_responsive && !dir.has_failed() {
             let here = hosted.iter().filter_map(|hosted| {
                 let described = match broker.partitions.moves.of(hosted) {

@@ -120,7 +120,7 @@ fn staged(request: &TxnOffsetCommitRequest, image: &Image) -> StageOffsets {
         verified_at: None,
         commit: OffsetCommit {
             group: request.group_id.as_str().into(),
-            generation: Generation(request.generation_id),
+            generation: Generation(request.generation_id_or_member_epoch),
             member_id: request.member_id.as_str().into(),
             instance_id: request.group_instance_id.as_deref().map(Into::into),
             retention: None,

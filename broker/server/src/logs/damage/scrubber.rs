@@ -195,9 +195,14 @@ impl Scrubber {
         hosted: &Arc<HostedPartition>,
         segments: Vec<SegmentSnapshot>,
     ) {
-        let hosted = Arc::clone(hosted);
-        let repair = move |_: &Arc<Partitions>| {
-            for segment in segments.iter().filter(|segment| segment.has_damaged_txn_index()) {
+        let find_damaged = move |_: &Arc<Partitions>| -> Vec<SegmentSnapshot> {
+            segments.into_iter().filter(SegmentSnapshot::has_damaged_txn_index).collect()
+        };
+        let Ok(damaged) = self.partitions.blocking(find_damaged).await else { return };
+        // One job for each segment, so that requests get the partition's lock in between.
+        for segment in damaged {
+            let hosted = Arc::clone(hosted);
+            let repair = move |_: &Arc<Partitions>| {
                 let Ok(mut locked) = hosted.lock() else { return };
                 if !locked.is_in_service() {
                     return;
@@ -212,9 +217,9 @@ impl Scrubber {
                         error!(%partition, %base, %error, "cannot rebuild a transaction index")
                     }
                 }
-            }
-        };
-        drop(self.partitions.blocking(repair).await);
+            };
+            drop(self.partitions.blocking(repair).await);
+        }
     }
 
     /// Returns the segments of a replica that serves, and the number of truncations of its log.

@@ -226,7 +226,7 @@ impl InlineWrites {
     /// Prepares this thread to block, unless too many others may be blocked already.
     fn begin(&self) -> Option<InlineWrite<'_>> {
         let one_more = |running: usize| (running < self.max).then_some(running + 1);
-        self.running.fetch_update(Relaxed, Relaxed, one_more).ok()?;
+        self.running.try_update(Relaxed, Relaxed, one_more).ok()?;
         if self.has_several_dirs {
             // The last task that this thread has woken may serve another log dir.
             wakes::vacate_lifo_slot();

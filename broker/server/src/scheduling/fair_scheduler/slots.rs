@@ -88,7 +88,7 @@ impl Slots {
         };
         for slot in &self.0 {
             // A plain store could overwrite a concurrent `free`, and leak the slot.
-            let _ = slot.fetch_update(SeqCst, SeqCst, aged);
+            let _ = slot.try_update(SeqCst, SeqCst, aged);
         }
     }
 }

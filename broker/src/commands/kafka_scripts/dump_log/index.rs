@@ -37,7 +37,7 @@ impl OffsetEntries {
             }
             _ => None,
         };
-        let entries = words.chunks_exact(2).filter_map(entry).collect();
+        let entries = words.chunks(2).filter_map(entry).collect();
         Ok(Self { base, length: bytes.len(), entries })
     }
 

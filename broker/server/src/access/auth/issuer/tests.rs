@@ -77,7 +77,7 @@ fn a_token_needs_the_right_signature_audience_issuer_and_time() {
 fn unsigned_and_hmac_signed_tokens_are_rejected() {
     let issuer = Issuer::new(options(), key("one").1);
     let claims = json!({ "sub": "ada", "aud": "logs", "iss": "us", "exp": u32::MAX });
-    let shared = EncodingKey::from_secret(b"public");
+    let shared = EncodingKey::from_secret(b"public").expect("a key");
     let by_hmac = encode(&Header::new(Algorithm::HS256), &claims, &shared).expect("a token");
     let unsigned = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhZGEifQ.";
     for token in [by_hmac.as_str(), unsigned, "", "a.b", "a.b.c"] {

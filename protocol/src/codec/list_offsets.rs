@@ -1,4 +1,3 @@
-//! ListOffsets 11 has the format of version 10 and an additional special timestamp (−6, KIP-1023).
 //! ListOffsets 0 was dropped in Kafka 4.0, but programs like Burrow and old versions of Metricbeat
 //! still send it. Its request specifies a maximum number of offsets, and its response has a list of
 //! offsets instead of a single offset and its timestamp.
@@ -7,19 +6,15 @@
 //! sequence of [`ListOffsetsPartitionResponse`]s, one for each offset, and [`offsets_max`] returns
 //! the requested number of offsets.
 
-use bytes::Bytes;
+use bytes::{BufMut, Bytes};
 
-use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::{read_fields, write_fields};
-use crate::fields::{FieldError, Reader};
+use super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
 use crate::messages::{ListOffsetsRequest, ListOffsetsResponse, TopicName};
-
-/// The last version that the crate's codec supports.
-const LAST_BY_CRATE: i16 = 10;
 
 /// Returns the maximum number of offsets that a version 0 request asks for. It is kept in
 /// `current_leader_epoch`, which version 0 lacks.
@@ -30,9 +25,9 @@ pub fn offsets_max(partition: &ListOffsetsPartition) -> usize {
 impl Wire for ListOffsetsRequest {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         if version > 0 {
-            return read_by_crate(body, version.min(LAST_BY_CRATE));
+            return read_by_crate(body, version);
         }
-        read_fields(body, false, |body| {
+        read_fields(body, |body| {
             Ok(Self::default()
                 .with_replica_id(body.read::<i32>()?.into())
                 .with_topics(body.array(read_topic)?))
@@ -41,9 +36,9 @@ impl Wire for ListOffsetsRequest {
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
-            return write_by_crate(self, out, version.min(LAST_BY_CRATE));
+            return write_by_crate(self, out, version);
         }
-        write_fields(out, false, |out| {
+        write_fields(out, |out| {
             out.write(&self.replica_id.0);
             out.array(&self.topics, |out, topic| {
                 out.write(&topic.name.0);
@@ -73,18 +68,16 @@ fn read_topic(body: &mut Reader) -> Result<ListOffsetsTopic, FieldError> {
 impl Wire for ListOffsetsResponse {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
         if version > 0 {
-            return read_by_crate(body, version.min(LAST_BY_CRATE));
+            return read_by_crate(body, version);
         }
-        read_fields(body, false, |body| {
-            Ok(Self::default().with_topics(body.array(read_topic_response)?))
-        })
+        read_fields(body, |body| Ok(Self::default().with_topics(body.array(read_topic_response)?)))
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
-            return write_by_crate(self, out, version.min(LAST_BY_CRATE));
+            return write_by_crate(self, out, version);
         }
-        write_fields(out, false, |out| {
+        write_fields(out, |out| {
             out.array(&self.topics, |out, topic| {
                 out.write(&topic.name.0);
                 let same_partition =
@@ -122,6 +115,22 @@ fn read_topic_response(body: &mut Reader) -> Result<ListOffsetsTopicResponse, Fi
     Ok(ListOffsetsTopicResponse::default()
         .with_name(TopicName(body.read()?))
         .with_partitions(body.array(partition)?.concat()))
+}
+
+/// Decodes fields of version 0 from the front of a body.
+fn read_fields<T>(
+    body: &mut Bytes,
+    read: impl FnOnce(&mut Reader) -> Result<T, FieldError>,
+) -> Result<T, String> {
+    let mut input = Reader::new(std::mem::take(body), 0, false);
+    let read = read(&mut input).map_err(|error| error.to_string());
+    *body = input.into_rest();
+    read
+}
+
+/// Encodes the fields of a body of version 0.
+fn write_fields(out: &mut ChunkWriter, write: impl FnOnce(&mut Writer)) {
+    out.put_slice(&Writer::encode(0, false, write));
 }
 
 #[cfg(test)]
