@@ -57,6 +57,8 @@ fn program(name: &str, class: &str, version: &str, parts: &[&str]) -> Result<Com
     let classes = commands::java_classes(name, "flink", class, &jars)?;
     let mut java = Command::new("java");
     java.args(["-Xmx768m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
+    // Otherwise, the JVM adds warnings about Flink's libraries to the output.
+    java.args(["--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED"]);
     java.args(["-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", &classes, class]);
     Ok(java)
 }
