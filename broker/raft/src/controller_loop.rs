@@ -66,6 +66,8 @@ pub(crate) struct ControllerLoop {
     has_peers: bool,
     /// True if this node leads and a change of voters is in progress.
     is_changing: bool,
+    /// True if this node leads although it is no longer a voter.
+    is_removed: bool,
     /// The current commit.
     committing: Option<Committing>,
     snapshots: SnapshotSchedule,
@@ -148,6 +150,7 @@ impl ControllerLoop {
             last_leader_contact,
             has_peers: false,
             is_changing: false,
+            is_removed: false,
             committing: None,
             snapshots: SnapshotSchedule::new(options.snapshot_bytes),
             snapshot: None,
@@ -258,6 +261,13 @@ impl ControllerLoop {
             let members = Arc::clone(&self.components.members);
             let complete = move || Arc::clone(&members).complete_change();
             tokio::spawn(restart_after_panics("a change of voters", complete));
+        }
+        let is_removed = membership::is_removed_leader(metrics);
+        let was_removed = std::mem::replace(&mut self.is_removed, is_removed);
+        if is_removed && !was_removed {
+            let members = Arc::clone(&self.components.members);
+            let resign = move || Arc::clone(&members).resign();
+            tokio::spawn(restart_after_panics("the resignation of a removed voter", resign));
         }
         let term = leads.then_some(metrics.current_term);
         // An active controller lasts for one term, because another leader may have changed the

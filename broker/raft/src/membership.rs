@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
+use super::commit::hand_over;
 use super::message::{JoinRequest, LeaveRequest, QuorumRole, Response};
 use super::state_machine::Raft;
 use super::types::{Member, Membership, Metrics, error_text};
@@ -35,6 +36,9 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
+
+/// The pause between two attempts of a removed leader to hand over.
+const RESIGN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The maximum time that a request waits for earlier changes.
 const PERMIT_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -139,6 +143,18 @@ impl Members {
             if let Err(error) = self.acquire_permit().await {
                 debug!(error, "cannot complete an interrupted change of voters yet");
             }
+        }
+    }
+
+    /// Hands over until this node no longer leads without being a voter (KIP-853).
+    ///
+    /// openraft lets an observer lead. The other nodes look for the active controller only among
+    /// the voters, however, so it would get no heartbeats, and fence all brokers.
+    pub(crate) async fn resign(self: Arc<Self>) {
+        info!("this controller is no longer a voter; handing over");
+        while is_removed_leader(&self.metrics()) {
+            hand_over(&self.raft).await;
+            sleep(RESIGN_RETRY_DELAY).await;
         }
     }
 
@@ -338,4 +354,15 @@ pub(crate) fn known_features(metrics: &Metrics) -> Vec<(NodeId, Vec<KnownFeature
 /// both the old and the new voters.
 pub(crate) fn is_changing(metrics: &Metrics) -> bool {
     metrics.membership_config.membership().get_joint_config().len() > 1
+}
+
+/// Returns whether this node leads, although its removal from the voters is committed. Until that
+/// commit it must go on leading, because the remaining voters may lack the entry (Ongaro's thesis,
+/// section 4.2.2).
+pub(crate) fn is_removed_leader(metrics: &Metrics) -> bool {
+    let leads = metrics.running_state.is_ok() && metrics.state == ServerState::Leader;
+    let latest = &metrics.membership_config;
+    let is_committed = latest.log_id() == metrics.committed_membership_config.log_id();
+    let is_voter = latest.voter_ids().any(|voter| voter == metrics.id);
+    leads && is_committed && !is_voter
 }

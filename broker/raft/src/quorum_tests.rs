@@ -210,6 +210,15 @@ impl Quorum {
         }
     }
 
+    /// Removes the leader from the voters, and returns its id.
+    async fn remove_leader(&self) -> i32 {
+        let leader = self.leader().await;
+        let host = self.network.0.lock().hosts[&leader].clone();
+        let removal = host.remove_voter(NodeId(leader), directory(leader as u128));
+        removal.await.expect("other voters remain");
+        leader
+    }
+
     /// Creates topics, each through a different member, whose image must contain the topic after
     /// the reply.
     async fn create(&self, names: impl IntoIterator<Item = String>) {
@@ -422,6 +431,39 @@ async fn an_interrupted_change_of_voters_is_completed() {
         let _ = timeout(Duration::from_millis(millis), leave).await;
         let settled = timeout(Duration::from_secs(60), quorum.wait_for_members(2, 1)).await;
         assert!(settled.is_ok(), "after {millis} ms: {:?}", host.quorum());
+    }
+}
+
+/// Regression: a leader that was no longer a voter stayed the leader, and fenced all brokers.
+#[tokio::test(start_paused = true)]
+async fn a_removed_leader_resigns_until_one_voter_is_left() {
+    for seed in seeds() {
+        let quorum = Quorum::begin(seed).await;
+        for voters in [2, 1] {
+            let removed = quorum.remove_leader().await;
+            sleep(Duration::from_secs(1)).await;
+            assert_ne!(quorum.leader().await, removed, "seed {seed}: {voters} voters");
+            quorum.wait_for_members(voters, MEMBERS.len() - voters).await;
+        }
+        quorum.create(names(0..10)).await;
+        assert_eq!(quorum.wait_for_same_image().await, 10, "seed {seed}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_leader_resigns_even_if_its_successor_dies() {
+    for seed in seeds() {
+        for position in 0..3 {
+            let mut quorum = Quorum::begin(seed).await;
+            quorum.join(4, QuorumRole::VoterNow).await;
+            quorum.wait_for_members(4, 0).await;
+            let removed = quorum.remove_leader().await;
+            let dead = (1..=4).filter(|id| *id != removed).nth(position).expect("three voters");
+            quorum.kill(dead).await;
+            sleep(Duration::from_secs(6)).await;
+            let leader = quorum.leader().await;
+            assert!(leader != removed && leader != dead, "seed {seed}: {dead} is dead");
+        }
     }
 }
 

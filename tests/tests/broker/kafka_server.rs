@@ -99,8 +99,8 @@ fn without_a_configuration_file_kafkas_usage_is_printed() {
     assert_eq!((printed.status.code(), out(&printed).as_str()), (Some(1), usage));
 }
 
-/// As in Kafka's guide: each directory is formatted with the same list of controllers. Then a
-/// controller is removed and added again.
+/// As in Kafka's guide: each directory is formatted with the same list of controllers. Then the
+/// active controller is removed and added again.
 #[test]
 fn three_formatted_nodes_form_the_listed_quorum() {
     let dirs = [(); 3].map(|()| TempDir::new().expect("a directory"));
@@ -139,10 +139,23 @@ fn three_formatted_nodes_form_the_listed_quorum() {
     let described = quorum(&["describe", "--status"]);
     let voters = described.lines().find(|line| line.starts_with("CurrentVoters:"));
     assert!(ids.iter().all(|id| voters.is_some_and(|line| line.contains(id))), "{described}");
-    let removed = quorum(&["remove-controller", "-i", "3", "-d", ids[2]]);
-    assert!(removed.starts_with("Removed KRaft controller 3"), "{removed}");
-    let added = quorum(&["--command-config", &files[2], "add-controller"]);
-    assert!(added.starts_with("Added controller 3 with directory id 07R5"), "{added}");
+
+    // During an election, the description fails or names no leader.
+    let current_leader = || {
+        let words = ["--bootstrap-server", &server, "describe", "--status"];
+        let described = out(&script("kafka-metadata-quorum.sh", home, &words));
+        let id = described.lines().find_map(|line| line.strip_prefix("LeaderId:"))?;
+        id.trim().parse::<usize>().ok()
+    };
+    let leader = wait::until("a leader", LIMIT, current_leader).expect("a leader");
+    let directory = ids[leader - 1];
+    let removed = quorum(&["remove-controller", "-i", &leader.to_string(), "-d", directory]);
+    assert!(removed.starts_with(&format!("Removed KRaft controller {leader}")), "{removed}");
+    let successor = || current_leader().filter(|id| *id != leader);
+    wait::until("another leader", LIMIT, successor).expect("the removed controller resigns");
+    let added = quorum(&["--command-config", &files[leader - 1], "add-controller"]);
+    let expected = format!("Added controller {leader} with directory id {directory}");
+    assert!(added.starts_with(&expected), "{added}");
 }
 
 /// Runs `kafka-storage.sh format` for a single node, with more options.
