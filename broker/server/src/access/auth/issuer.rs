@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
 use config::Oauth;
-use jsonwebtoken::jwk::{Jwk, JwkSet};
+use jsonwebtoken::jwk::{Jwk, JwkSet, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
 use protocol::ids::TimestampMs;
 use serde_json::{Map, Value};
@@ -75,7 +75,7 @@ impl Issuer {
         };
         let rules = self.rules(header.alg);
         let mut reason = None;
-        for key in keys.keys.iter().filter(matches_id) {
+        for key in keys.keys.iter().filter(matches_id).filter(|key| may_verify(key)) {
             let claims = DecodingKey::from_jwk(key)
                 .and_then(|key| decode::<Map<String, Value>>(token, &key, &rules));
             match claims {
@@ -117,6 +117,15 @@ impl Issuer {
         let until = claims.get("exp").and_then(Value::as_f64).unwrap_or_default();
         Ok(Bearer { user: user.into(), until: TimestampMs((until * 1000.0) as i64) })
     }
+}
+
+/// Returns whether the issuer has published this key for verifying signatures. A key without a
+/// stated purpose has any (RFC 7517, sections 4.2 and 4.3).
+fn may_verify(key: &Jwk) -> bool {
+    let usage = key.common.public_key_use.as_ref();
+    let operations = key.common.key_operations.as_ref();
+    usage.is_none_or(|usage| *usage == PublicKeyUse::Signature)
+        && operations.is_none_or(|operations| operations.contains(&KeyOperations::Verify))
 }
 
 #[cfg(test)]

@@ -74,6 +74,24 @@ fn a_token_needs_the_right_signature_audience_issuer_and_time() {
 }
 
 #[test]
+fn a_key_that_is_published_for_another_purpose_verifies_no_token() {
+    let (signing, published) = key("one");
+    let claims = json!({ "sub": "ada", "aud": "logs", "iss": "us", "exp": u32::MAX });
+    let token = encode(&Header::new(Algorithm::ES256), &claims, &signing).expect("a token");
+    for (field, value, is_accepted) in [
+        ("use", json!("sig"), true),
+        ("use", json!("enc"), false),
+        ("key_ops", json!(["sign", "verify"]), true),
+        ("key_ops", json!(["encrypt"]), false),
+    ] {
+        let mut keys = json!(published);
+        keys["keys"][0][field] = value.clone();
+        let issuer = Issuer::new(options(), serde_json::from_value(keys).expect("a key set"));
+        assert_eq!(issuer.check(&token).is_ok(), is_accepted, "{field}: {value}");
+    }
+}
+
+#[test]
 fn unsigned_and_hmac_signed_tokens_are_rejected() {
     let issuer = Issuer::new(options(), key("one").1);
     let claims = json!({ "sub": "ada", "aud": "logs", "iss": "us", "exp": u32::MAX });
