@@ -214,7 +214,10 @@ async fn submit(replication: &Replication, mut proposals: Vec<PendingProposal>) 
         let partition = &pending.hosted.id;
         match outcome {
             // The new ISR takes effect with the next metadata image.
-            Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
+            Ok(state) => {
+                let in_sync: Vec<i32> = state.isr.iter().map(|node| node.get()).collect();
+                info!(%partition, ?in_sync, "the ISR of a partition changed");
+            }
             Err(refusal) => {
                 debug!(%partition, %refusal, "the controller rejected an ISR change");
                 retries.handle_rejection(pending, refusal.code);
