@@ -52,7 +52,9 @@ fn sslyze_finds_no_weakness() {
     // The certificate authority, not the broker, decides what the certificate contains.
     let weaknesses = rating.lines().filter(|line| line.trim().starts_with("* "));
     let weaknesses: Vec<_> = weaknesses.filter(|line| !line.contains("certificate_")).collect();
-    assert!(weaknesses.is_empty() && rating.contains("ompliant."), "{output}");
+    assert!(weaknesses.is_empty(), "{output}");
+    // An aborted scan lists no weakness either, but has no verdict.
+    assert!(rating.contains("Compliant.") || rating.contains("Not compliant."), "{output}");
 }
 
 /// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the
