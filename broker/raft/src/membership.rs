@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use engine::machine::Instant;
 use engine::metadata::KnownFeature;
+use openraft::type_config::TypeConfigExt;
 use openraft::{ChangeMembers, Instant as _, ServerState};
 use platform::Clock;
 use protocol::ids::NodeId;
@@ -25,7 +26,7 @@ use super::addresses::Addresses;
 use super::commit::hand_over;
 use super::message::{JoinRequest, LeaveRequest, QuorumRole, Response};
 use super::state_machine::Raft;
-use super::types::{Member, Membership, Metrics, error_text};
+use super::types::{Member, Membership, Metrics, Types, error_text};
 
 /// A node that was heard from within this time is considered alive, and cannot be replaced.
 pub(crate) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(3);
@@ -112,6 +113,7 @@ impl Members {
                 if voters.is_empty() {
                     return Err("it is the only voter".into());
                 }
+                self.check_live_majority(&permit, &voters).await?;
                 info!(directory = %id, "removing a voter");
                 self.change(ChangeMembers::ReplaceAllVoters(voters)).await?;
             }
@@ -128,6 +130,48 @@ impl Members {
             }
         }
         Ok(Response::Accepted)
+    }
+
+    /// Fails unless a majority of these voters responds within [`LIVENESS_TIMEOUT`].
+    ///
+    /// A change applies as soon as it is appended, and only that majority can commit or undo it.
+    /// Until then, nothing else is committed. etcd calls this check `strict-reconfig-check`.
+    async fn check_live_majority(
+        &self,
+        permit: &MembershipPermit<'_>,
+        voters: &BTreeSet<DirectoryId>,
+    ) -> Result<(), String> {
+        // An earlier response may be from a voter that has just died.
+        let began = Types::now();
+        let has_responded = |metrics: &Metrics, id: &DirectoryId| {
+            let last = metrics.heartbeat.as_ref().and_then(|times| times.get(id)?.as_ref());
+            *id == metrics.id || last.is_some_and(|at| **at >= began)
+        };
+        let has_majority = |metrics: &Metrics| {
+            voters.iter().filter(|id| has_responded(metrics, id)).count() * 2 > voters.len()
+        };
+        let wait = self.raft.wait(None);
+        if let Ok(waited) = timeout(LIVENESS_TIMEOUT, wait.metrics(has_majority, "majority")).await
+        {
+            return waited.map(drop).map_err(error_text);
+        }
+
+        let metrics = self.metrics();
+        // Only a leader gets responses.
+        if metrics.state != ServerState::Leader {
+            return Err(NO_CONTROLLER.into());
+        }
+        let mut silent_nodes = Vec::new();
+        for (id, member) in permit.membership.nodes() {
+            if voters.contains(id) && !has_responded(&metrics, id) {
+                silent_nodes.push(member.node_id.to_string());
+            }
+        }
+        Err(format!(
+            "the remaining voters would have no majority, because these are not responding: {}. \
+             Start them, or remove them first",
+            silent_nodes.join(", ")
+        ))
     }
 
     /// Completes a change of voters that was interrupted because the client or the active

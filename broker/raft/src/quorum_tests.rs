@@ -420,15 +420,26 @@ async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
 
 #[tokio::test(start_paused = true)]
 async fn an_interrupted_change_of_voters_is_completed() {
-    // A request that is dropped at once is still waiting for its permit, and has not begun a
-    // change.
-    for millis in 1..=10 {
+    for millis in 0..10 {
         let quorum = Quorum::begin(millis).await;
         let leader = quorum.leader().await;
         let gone = MEMBERS.into_iter().find(|id| *id != leader).expect("three members");
         let host = quorum.network.0.lock().hosts[&leader].clone();
         let leave = host.remove_voter(NodeId(gone), directory(gone as u128));
-        let _ = timeout(Duration::from_millis(millis), leave).await;
+        let log_end = || host.quorum().leading().expect("it leads").log_end_offset;
+        let end_before = log_end();
+        let interruption = async {
+            // The change begins with its first entry.
+            while log_end() == end_before {
+                sleep(Duration::from_millis(1)).await;
+            }
+            sleep(Duration::from_millis(millis)).await;
+        };
+        tokio::select! {
+            biased;
+            () = interruption => {}
+            left = leave => left.expect("a majority remains"),
+        }
         let settled = timeout(Duration::from_secs(60), quorum.wait_for_members(2, 1)).await;
         assert!(settled.is_ok(), "after {millis} ms: {:?}", host.quorum());
     }
@@ -463,6 +474,37 @@ async fn a_removed_leader_resigns_even_if_its_successor_dies() {
             sleep(Duration::from_secs(6)).await;
             let leader = quorum.leader().await;
             assert!(leader != removed && leader != dead, "seed {seed}: {dead} is dead");
+        }
+    }
+}
+
+/// Regression: such a removal could never be committed or undone, so the cluster had no active
+/// controller until the dead voter returned with its disk.
+#[tokio::test(start_paused = true)]
+async fn a_removal_is_refused_if_most_remaining_voters_are_dead() {
+    for seed in seeds() {
+        for dead_seconds in [0, 15] {
+            let quorum = Quorum::begin(seed).await;
+            let leader = quorum.leader().await;
+            let followers: Vec<i32> = MEMBERS.into_iter().filter(|id| *id != leader).collect();
+            let dead = followers[0];
+            quorum.kill(dead).await;
+            sleep(Duration::from_secs(dead_seconds)).await;
+
+            let host = quorum.network.0.lock().hosts[&leader].clone();
+            let remove = |id: i32| host.remove_voter(NodeId(id), directory(id as u128));
+            for live in [leader, followers[1]] {
+                let outcome = timeout(Duration::from_secs(10), remove(live)).await;
+                let refusal = outcome.expect("an answer").expect_err("a refusal").to_string();
+                assert!(
+                    refusal.contains(&format!("responding: {dead}.")),
+                    "seed {seed}: {refusal}"
+                );
+            }
+            // The refusal's advice works.
+            remove(dead).await.expect("both remaining voters run");
+            remove(leader).await.expect("the remaining voter runs");
+            quorum.create(names(0..10)).await;
         }
     }
 }
