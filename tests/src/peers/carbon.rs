@@ -22,6 +22,7 @@ const PACKAGES: &[&str] = &[
     "python3-hyperlink",
     "python3-idna",
     "python3-incremental",
+    "python3-pkg-resources",
     "python3-six",
     "python3-twisted",
     "python3-typing-extensions",
