@@ -66,7 +66,7 @@ pub(crate) struct ControllerLoop {
     has_peers: bool,
     /// True if this node leads and a change of voters is in progress.
     is_changing: bool,
-    /// True if this node leads although it is no longer a voter.
+    /// True if this node is still the leader after its removal from the voters.
     is_removed: bool,
     /// The current commit.
     committing: Option<Committing>,

@@ -38,7 +38,7 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
-/// The pause between two attempts of a removed leader to hand over.
+/// The delay before a removed leader retries the leadership transfer.
 const RESIGN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The maximum time that a request waits for earlier changes.
@@ -190,12 +190,12 @@ impl Members {
         }
     }
 
-    /// Hands over until this node no longer leads without being a voter (KIP-853).
+    /// Transfers the leadership of a removed leader to a voter, with retries (KIP-853).
     ///
     /// openraft lets an observer lead. The other nodes look for the active controller only among
     /// the voters, however, so it would get no heartbeats, and fence all brokers.
     pub(crate) async fn resign(self: Arc<Self>) {
-        info!("this controller is no longer a voter; handing over");
+        info!("this controller was removed from the voters; resigning as leader");
         while is_removed_leader(&self.metrics()) {
             hand_over(&self.raft).await;
             sleep(RESIGN_RETRY_DELAY).await;

@@ -120,7 +120,7 @@ impl Issuer {
 }
 
 /// Returns whether the issuer has published this key for verifying signatures. A key without a
-/// stated purpose has any (RFC 7517, sections 4.2 and 4.3).
+/// stated purpose is unrestricted (RFC 7517, sections 4.2 and 4.3).
 fn may_verify(key: &Jwk) -> bool {
     let usage = key.common.public_key_use.as_ref();
     let operations = key.common.key_operations.as_ref();
