@@ -25,6 +25,9 @@ pub(crate) const COMMIT_TIME: i32 = 10_040;
 /// A topic's id in WriteTxnMarkers, which has only its name. A marker must not reach a later topic
 /// with that name.
 pub const MARKED_TOPIC: i32 = 10_070;
+/// In a topic of WriteTxnMarkers: the current leader epoch of each of its partitions, in their
+/// order, as INT32 without a count. A late marker must not reach a later leadership.
+pub const MARKED_LEADER_EPOCHS: i32 = 10_071;
 /// In a partition of Fetch: the end of the follower's log on disk, or the leader's request for a
 /// sync. It is "SW" read as a number.
 pub(crate) const SYNCED: i32 = 21_335;

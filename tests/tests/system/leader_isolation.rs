@@ -16,6 +16,7 @@ use sapwood_tests::peers::shipper::{Client, History, Library, Operation, Role};
 use sapwood_tests::process::lab::{Filter, Flow, Host, Lab, between};
 use sapwood_tests::process::{Properties, http, wait};
 use sapwood_tests::raw_client::RawClient;
+use sapwood_tests::raw_producer::RawProducer;
 
 /// `broker.session.timeout.ms`.
 const SESSION_MS: i64 = 9_000;
@@ -295,6 +296,45 @@ fn a_replaced_coordinator_does_not_refuse_the_transaction_of_its_successor() {
         "{refusal:?} does not make the producer look for the new coordinator"
     );
     assert_eq!(new.call(5, &commit).error_code, 0);
+}
+
+/// The controllers still reach the old leader, so it is never fenced. Previously, its marker waited
+/// for `replica.socket.timeout.ms`.
+#[test]
+fn a_marker_follows_its_partition_to_a_new_leader() {
+    const LIMIT: Duration = Duration::from_secs(90);
+    let configure = |host, properties: &mut Properties| {
+        configure(host, properties);
+        // No timeout rescues the marker within the limit, and the commit needs no other broker.
+        properties
+            .set("replica.socket.timeout.ms", "600000")
+            .set("transaction.state.log.replication.factor", "1")
+            .set("transaction.state.log.min.isr", "1");
+    };
+    let mut lab = Lab::start(3, configure).expect("the cluster starts");
+    let mut bootstrap = lab.clients.run(|| RawClient::connect((Host(1).ip(), BROKER_PORT).into()));
+    let id = TransactionalId(text("bank"));
+    let coordinator = wait::until("a coordinator", LIMIT, || find_coordinator(&mut bootstrap, &id));
+    let coordinator = coordinator.expect("the transaction log is created");
+    let leader = Host(coordinator.0 % 3 + 1);
+    let follower = Host(leader.0 % 3 + 1);
+    let replicas = format!("{}:{}:{}", leader.0, follower.0, coordinator.0);
+    run(&lab, &format!("topic create ledger --replica-assignment {replicas}"));
+    let address = (leader.ip(), BROKER_PORT).into();
+    let mut bank = lab.clients.run(|| RawProducer::connect(address, "bank", "ledger"));
+    let is_complete = |bank: &mut RawProducer| (bank.state() == "CompleteCommit").then_some(());
+
+    // The first marker opens the connection on which the second one will be lost.
+    let first = bank.init(600_000);
+    assert_eq!(bank.write(first, 0), ErrorCode::None);
+    let second = bank.end(first, true).expect("the commit succeeds");
+    wait::until("the first marker", LIMIT, || is_complete(&mut bank)).expect("in time");
+    assert_eq!(bank.write(second, 0), ErrorCode::None);
+
+    let flows = between(&[leader], &[coordinator, follower]);
+    lab.network.filter(&flows, Filter::BrokerPort).expect("the network is cut");
+    bank.end(second, true).expect("the commit succeeds");
+    wait::until("the second marker", LIMIT, || is_complete(&mut bank)).expect("in time");
 }
 
 fn check_each_filter(extent: Extent) {

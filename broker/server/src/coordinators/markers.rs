@@ -6,6 +6,7 @@
 //!
 //! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer
 //! reuses its epoch for the next transaction, so a repeated marker would end that transaction.
+//! A marker that was given up can still arrive, so it names the leader epoch that it is meant for.
 //!
 //! A topic in the trash cannot receive a marker. Its [history](engine::metadata::History) keeps it
 //! instead, before the transaction completes.
@@ -16,7 +17,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{BufMut, Bytes};
 use engine::controller::StoreMissedMarkers;
 use engine::metadata::{Image, MissedMarker};
 use engine::txn::{Markers, Output, TransactionalId};
@@ -140,7 +141,14 @@ async fn write(
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(&image, coordinator_epoch, markers, &partitions);
-        match coordinators.node.peers.call(leader, &request, VERSION).await {
+        // An unreachable leader is replaced without being fenced, and never responds.
+        let is_obsolete = |current: &Image| have_new_leader_epochs(&partitions, &image, current);
+        match coordinators
+            .node
+            .peers
+            .call_until_obsolete(leader, &request, VERSION, is_obsolete)
+            .await
+        {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
@@ -170,6 +178,24 @@ async fn write(
     let (unwritten, ()) = tokio::join!(join_all(writes), store_missed);
     remaining.extend(unwritten.into_iter().flatten());
     remaining
+}
+
+/// Returns whether all partitions have another leader epoch than in `original`. Otherwise a marker
+/// of the original request could still be accepted, so the coordinator must wait for the response.
+fn have_new_leader_epochs(
+    partitions: &BTreeSet<TopicPartition>,
+    original: &Image,
+    current: &Image,
+) -> bool {
+    for one in partitions {
+        let before = original.partition(&one.topic, one.partition);
+        let after = current.partition(&one.topic, one.partition);
+        let (Some(before), Some(after)) = (before, after) else { return false };
+        if before.leader_epoch == after.leader_epoch {
+            return false;
+        }
+    }
+    true
 }
 
 /// Returns the marker for each name in a transaction under which a deleted topic still lacks it.
@@ -203,20 +229,28 @@ fn request(
     markers: &Markers,
     partitions: &BTreeSet<TopicPartition>,
 ) -> WriteTxnMarkersRequest {
-    let topics = by_topic(partitions).into_iter().map(|(topic, partitions)| {
-        let name = WireTopicName(StrBytes::from_string(topic.to_string()));
-        let id = image.topic(topic).map(|known| Bytes::copy_from_slice(known.id.0.as_bytes()));
-        let unknown_tagged_fields = id.map(|id| (tags::MARKED_TOPIC, id)).into_iter().collect();
-        WritableTxnMarkerTopic::default()
-            .with_name(name)
-            .with_partition_indexes(partitions)
-            .with_unknown_tagged_fields(unknown_tagged_fields)
-    });
+    let mut topics = Vec::new();
+    for (name, indexes) in by_topic(partitions) {
+        let topic = image.topic(name).expect("the leader was found in this image");
+        let mut leader_epochs = Vec::new();
+        for index in &indexes {
+            let partition = topic.partition(PartitionIndex(*index));
+            let partition = partition.expect("the leader was found in this image");
+            leader_epochs.put_i32(partition.leader_epoch.get());
+        }
+        let topic_id = Bytes::copy_from_slice(topic.id.0.as_bytes());
+        let marked = WritableTxnMarkerTopic::default()
+            .with_name(WireTopicName(StrBytes::from_string(name.to_string())))
+            .with_partition_indexes(indexes)
+            .with_unknown_tagged_field(tags::MARKED_TOPIC, topic_id)
+            .with_unknown_tagged_field(tags::MARKED_LEADER_EPOCHS, leader_epochs.into());
+        topics.push(marked);
+    }
     let marker = WritableTxnMarker::default()
         .with_producer_id(WireProducerId(markers.producer.id.get()))
         .with_producer_epoch(markers.producer.epoch.get())
         .with_transaction_result(markers.outcome == Outcome::Commit)
-        .with_topics(topics.collect())
+        .with_topics(topics)
         .with_coordinator_epoch(coordinator_epoch)
         .with_transaction_version(if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 });
     WriteTxnMarkersRequest::default().with_markers(vec![marker])

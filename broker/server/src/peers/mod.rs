@@ -20,6 +20,7 @@ use client::Address;
 use client::connection::{Connection, ConnectionOptions};
 use client::platform::Connector;
 use config::{BrokerConfig, Settings};
+use engine::metadata::Image;
 use parking_lot::Mutex;
 use platform::{Clock, Platform, Tasks, wakes};
 use protocol::ids::{NodeId, TimestampMs};
@@ -199,6 +200,29 @@ impl Peers {
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
         self.call_for_task("peer", peer, request, version).await
+    }
+
+    /// Like [`Self::call`], but fails with `BROKER_NOT_AVAILABLE` as soon as `is_obsolete` holds
+    /// for the metadata. The request may still arrive afterwards.
+    pub(crate) async fn call_until_obsolete<R: client::connection::Call>(
+        &self,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+        is_obsolete: impl Fn(&Image) -> bool,
+    ) -> Result<R::Response, ErrorCode> {
+        let mut images = self.controller.subscribe();
+        let becomes_obsolete = async { drop(images.wait_for(|image| is_obsolete(image)).await) };
+        tokio::select! {
+            biased;
+            response = self.call(peer, request, version) => response,
+            () = becomes_obsolete => {
+                // The network may have lost the request. Later ones would wait for its
+                // retransmission, which can come long after the network has healed.
+                self.connections.remove(&(peer, R::KEY as i16, "peer", ConnectionClass::Shared));
+                Err(ErrorCode::BrokerNotAvailable)
+            }
+        }
     }
 
     /// Like [`Self::call`], but the connection belongs to one task, so the requests of other tasks

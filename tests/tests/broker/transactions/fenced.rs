@@ -3,9 +3,13 @@
 
 use std::time::Duration;
 
-use protocol::ErrorCode;
+use protocol::fields::text;
+use protocol::messages::WriteTxnMarkersRequest;
+use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
+use protocol::{ErrorCode, tags};
 use sapwood_tests::process::{Sapwood, wait};
-use sapwood_tests::raw_producer::RawProducer;
+use sapwood_tests::raw_client::RawClient;
+use sapwood_tests::raw_producer::{IdAndEpoch, RawProducer};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -74,6 +78,56 @@ fn a_late_record_does_not_begin_a_transaction() {
     assert_eq!(bank.add_partition(producer), ErrorCode::None);
     assert_eq!(bank.write(producer, 1), ErrorCode::None);
     bank.end(producer, true).expect("the commit succeeds");
+}
+
+/// Sends a commit marker to partition 0 of a topic, as a coordinator does.
+fn write_marker(
+    broker: &Sapwood,
+    topic: &str,
+    (producer, epoch): IdAndEpoch,
+    leader_epochs: &[u8],
+) -> Option<ErrorCode> {
+    let topic = WritableTxnMarkerTopic::default()
+        .with_name(text(topic).into())
+        .with_partition_indexes(vec![0])
+        .with_unknown_tagged_field(tags::MARKED_LEADER_EPOCHS, leader_epochs.to_vec().into());
+    let marker = WritableTxnMarker::default()
+        .with_producer_id(producer.into())
+        .with_producer_epoch(epoch)
+        .with_transaction_result(true)
+        .with_topics(vec![topic]);
+    let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
+    let response = RawClient::connect(broker.address()).call(1, &request);
+    ErrorCode::from_code(response.markers[0].topics[0].partitions[0].error_code)
+}
+
+/// In transaction version 1, a marker that the network has delayed looks like that of the next
+/// transaction, except for its leader epoch.
+#[test]
+fn a_marker_for_another_leader_epoch_does_not_end_a_transaction() {
+    let mut broker = Sapwood::start().expect("a broker");
+    let mut first_run = bank(&broker);
+    let producer = first_run.init(60_000);
+    assert_eq!(first_run.add_offsets(producer, "tellers"), ErrorCode::None);
+    // The restart gives all partitions a new leader epoch.
+    broker.restart().expect("the broker restarts");
+    let mut bank = bank(&broker).of_the_first_version();
+    let producer = bank.init(60_000);
+    assert_eq!(bank.add_partition(producer), ErrorCode::None);
+    assert_eq!(bank.write(producer, 0), ErrorCode::None);
+
+    let cases: [(&[u8], ErrorCode); 3] = [
+        (&0_i32.to_be_bytes(), ErrorCode::FencedLeaderEpoch),
+        (&1_000_i32.to_be_bytes(), ErrorCode::UnknownLeaderEpoch),
+        (&[0, 0], ErrorCode::InvalidRequest),
+    ];
+    for topic in ["money", "__consumer_offsets"] {
+        for (leader_epochs, expected) in cases {
+            let refusal = write_marker(&broker, topic, producer, leader_epochs);
+            assert_eq!(refusal, Some(expected), "{topic}");
+        }
+    }
+    assert_eq!((bank.ends(), bank.open()), ((1, 0), vec![0]), "the transaction is still open");
 }
 
 #[test]

@@ -79,7 +79,9 @@ impl Api for WriteTxnMarkersRequest {
                     let index = PartitionIndex(*index);
                     let position = (topic_position, partition_position);
                     let mut result = PartitionProduceResponse::default().with_index(index.get());
-                    if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
+                    if let Err(code) = check_leader_epoch(&broker, topic, partition_position) {
+                        result.error_code = code.code();
+                    } else if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
                         // The group coordinator must learn the outcome, and writes the marker
                         // itself.
                         let ended = EndStaged {
@@ -117,6 +119,25 @@ fn end(marker: &WritableTxnMarker) -> EndTransactionMarker {
         outcome: if marker.transaction_result { Outcome::Commit } else { Outcome::Abort },
         coordinator_epoch: marker.coordinator_epoch,
     }
+}
+
+/// Refuses a marker that the coordinator has meant for another leader epoch. If the epoch is an
+/// earlier one, the transaction may be complete, and the marker would end the producer's next one.
+fn check_leader_epoch(
+    broker: &Broker,
+    topic: &WritableTxnMarkerTopic,
+    partition_position: usize,
+) -> Result<(), ErrorCode> {
+    // Kafka's tools do not send the field.
+    let Some(field) = topic.unknown_tagged_fields.get(&tags::MARKED_LEADER_EPOCHS) else {
+        return Ok(());
+    };
+    let (epochs, _) = field.as_chunks();
+    let claimed = epochs.get(partition_position).ok_or(ErrorCode::InvalidRequest)?;
+    let index = PartitionIndex(topic.partition_indexes[partition_position]);
+    let topics = broker.partitions.registry.topics();
+    let hosted = broker.partitions.find(&topics, TopicRef::Name(&topic.name), index)?;
+    hosted.lock()?.leader()?.check_epoch(LeaderEpoch(i32::from_be_bytes(*claimed)))
 }
 
 /// Appends a marker to one partition, and adds it to `pending` unless it is acknowledged at once.
