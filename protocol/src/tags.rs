@@ -28,6 +28,9 @@ pub const MARKED_TOPIC: i32 = 10_070;
 /// In a topic of WriteTxnMarkers: the current leader epoch of each of its partitions, in their
 /// order, as INT32 without a count. A late marker must not reach a later leadership.
 pub const MARKED_LEADER_EPOCHS: i32 = 10_071;
+/// In a marker of WriteTxnMarkers: the sender's node id (INT32), its broker epoch (INT64), and the
+/// number of its unanswered requests (INT64). A late marker must not follow its own retry.
+pub const MARKER_FENCING_TOKEN: i32 = 10_072;
 /// In a partition of Fetch: the end of the follower's log on disk, or the leader's request for a
 /// sync. It is "SW" read as a number.
 pub(crate) const SYNCED: i32 = 21_335;

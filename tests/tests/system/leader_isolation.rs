@@ -337,6 +337,56 @@ fn a_marker_follows_its_partition_to_a_new_leader() {
     wait::until("the second marker", LIMIT, || is_complete(&mut bank)).expect("in time");
 }
 
+/// The coordinator closes the connection of an unanswered marker, but its kernel keeps
+/// retransmitting. Previously, that abort marker then ended the next transaction, whose committed
+/// records were lost.
+#[test]
+fn a_marker_that_arrives_after_its_retry_does_not_end_the_next_transaction() {
+    const LIMIT: Duration = Duration::from_secs(90);
+    // Linux retransmits after about 0.2, 0.6, 1.4, 3, 6 and 13 seconds.
+    const UNTIL_FIFTH_RETRANSMISSION: Duration = Duration::from_secs(7);
+    const UNTIL_SIXTH_RETRANSMISSION: Duration = Duration::from_secs(8);
+    let configure = |host, properties: &mut Properties| {
+        configure(host, properties);
+        properties
+            .set("replica.socket.timeout.ms", "3000")
+            .set("min.insync.replicas", "1")
+            .set("transaction.state.log.replication.factor", "1")
+            .set("transaction.state.log.min.isr", "1");
+    };
+    let mut lab = Lab::start(3, configure).expect("the cluster starts");
+    let mut bootstrap = lab.clients.run(|| RawClient::connect((Host(1).ip(), BROKER_PORT).into()));
+    let id = TransactionalId(text("bank"));
+    let coordinator = wait::until("a coordinator", LIMIT, || find_coordinator(&mut bootstrap, &id));
+    let coordinator = coordinator.expect("the transaction log is created");
+    let leader = Host(coordinator.0 % 3 + 1);
+    run(&lab, &format!("topic create ledger --replica-assignment {}", leader.0));
+    let address = (leader.ip(), BROKER_PORT).into();
+    let bank = lab.clients.run(|| RawProducer::connect(address, "bank", "ledger"));
+    let mut bank = bank.of_the_first_version();
+    let producer = bank.init(600_000);
+    let begin = |bank: &mut RawProducer, sequence| {
+        let is_added = || (bank.add_partition(producer) == ErrorCode::None).then_some(());
+        wait::until("the previous marker", LIMIT, is_added).expect("in time");
+        let is_written = || (bank.write(producer, sequence) == ErrorCode::None).then_some(());
+        wait::until("the record", LIMIT, is_written).expect("in time");
+    };
+
+    // The first marker opens the connection on which the second one will be delayed.
+    begin(&mut bank, 0);
+    bank.end(producer, true).expect("the commit succeeds");
+    begin(&mut bank, 1);
+    let flows = between(&[leader], &[coordinator]);
+    lab.network.filter(&flows, Filter::BrokerPort).expect("the network is cut");
+    bank.end(producer, false).expect("the abort succeeds");
+    wait::pause(UNTIL_FIFTH_RETRANSMISSION);
+    lab.network.heal().expect("the network heals");
+
+    begin(&mut bank, 2);
+    wait::pause(UNTIL_SIXTH_RETRANSMISSION);
+    assert_eq!(bank.open().len(), 1, "the third transaction is still open");
+}
+
 fn check_each_filter(extent: Extent) {
     let mut violations = Vec::new();
     for filter in Filter::ALL {

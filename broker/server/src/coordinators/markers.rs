@@ -6,7 +6,8 @@
 //!
 //! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer
 //! reuses its epoch for the next transaction, so a repeated marker would end that transaction.
-//! A marker that was given up can still arrive, so it names the leader epoch that it is meant for.
+//! A marker that was given up can still arrive, so it names the leader epoch that it is meant for,
+//! and has a [fencing token](super::marker_fencing).
 //!
 //! A topic in the trash cannot receive a marker. Its [history](engine::metadata::History) keeps it
 //! instead, before the transaction completes.
@@ -140,15 +141,12 @@ async fn write(
         }
     }
     let writes = leaders.into_iter().map(async |(leader, partitions)| {
-        let request = request(&image, coordinator_epoch, markers, &partitions);
+        let node = &coordinators.node;
+        let token = coordinators.marker_fencing.token_field(node.id, node.peers.epoch());
+        let request = request(&image, coordinator_epoch, token, markers, &partitions);
         // An unreachable leader is replaced without being fenced, and never responds.
         let is_obsolete = |current: &Image| have_new_leader_epochs(&partitions, &image, current);
-        match coordinators
-            .node
-            .peers
-            .call_until_obsolete(leader, &request, VERSION, is_obsolete)
-            .await
-        {
+        match node.peers.call_until_obsolete(leader, &request, VERSION, is_obsolete).await {
             Ok(response) => {
                 let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
@@ -160,7 +158,10 @@ async fn write(
                     |one: &TopicPartition| !written.contains(&(&one.topic, one.partition.get()));
                 partitions.into_iter().filter(is_remaining).collect()
             }
-            Err(_) => partitions,
+            Err(_) => {
+                coordinators.marker_fencing.bump_generation();
+                partitions
+            }
         }
     });
     let store_missed = async {
@@ -180,8 +181,8 @@ async fn write(
     remaining
 }
 
-/// Returns whether all partitions have another leader epoch than in `original`. Otherwise a marker
-/// of the original request could still be accepted, so the coordinator must wait for the response.
+/// Returns whether all partitions have another leader epoch than in `original`. Until then, the
+/// transaction needs the response of their leader.
 fn have_new_leader_epochs(
     partitions: &BTreeSet<TopicPartition>,
     original: &Image,
@@ -226,6 +227,7 @@ fn needs_no_retry(code: i16) -> bool {
 fn request(
     image: &Image,
     coordinator_epoch: i32,
+    fencing_token: Bytes,
     markers: &Markers,
     partitions: &BTreeSet<TopicPartition>,
 ) -> WriteTxnMarkersRequest {
@@ -252,6 +254,7 @@ fn request(
         .with_transaction_result(markers.outcome == Outcome::Commit)
         .with_topics(topics)
         .with_coordinator_epoch(coordinator_epoch)
+        .with_unknown_tagged_field(tags::MARKER_FENCING_TOKEN, fencing_token)
         .with_transaction_version(if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 });
     WriteTxnMarkersRequest::default().with_markers(vec![marker])
 }

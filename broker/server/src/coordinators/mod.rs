@@ -10,6 +10,7 @@ pub mod groups;
 pub mod lag_sampler;
 mod lag_window;
 mod loading;
+mod marker_fencing;
 mod markers;
 pub mod positions;
 pub(crate) mod producer_ids;
@@ -42,6 +43,7 @@ use self::commit_waits::CommitWaits;
 use self::config_shares::ConfigShares;
 use self::coordinator_map::{Outbox, Services};
 use self::groups::Groups;
+use self::marker_fencing::MarkerFencing;
 use self::producer_ids::ProducerIds;
 use self::share_states::ShareStates;
 use self::transactions::Transactions;
@@ -61,6 +63,7 @@ pub struct Coordinators {
     /// Receives the transaction markers that the coordinators send to partitions. The task that
     /// delivers them takes this receiver.
     markers: Mutex<Option<Outbox<txn::Output>>>,
+    pub(crate) marker_fencing: MarkerFencing,
     pub(crate) producer_ids: ProducerIds,
     pub(crate) commit_waits: CommitWaits,
     pub(crate) config_shares: ConfigShares,
@@ -107,6 +110,7 @@ impl Coordinators {
             share_states: Arc::new(share_states),
             commit_gate: Arc::default(),
             markers: Mutex::new(Some(markers)),
+            marker_fencing: MarkerFencing::default(),
             producer_ids: ProducerIds::new(controller, config.cluster.node_id),
             config_shares: ConfigShares::default(),
             pattern_searches,

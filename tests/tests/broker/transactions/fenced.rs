@@ -80,25 +80,47 @@ fn a_late_record_does_not_begin_a_transaction() {
     bank.end(producer, true).expect("the commit succeeds");
 }
 
-/// Sends a commit marker to partition 0 of a topic, as a coordinator does.
-fn write_marker(
-    broker: &Sapwood,
-    topic: &str,
-    (producer, epoch): IdAndEpoch,
-    leader_epochs: &[u8],
-) -> Option<ErrorCode> {
+/// Returns a commit marker for partition 0 of a topic.
+fn commit_marker(topic: &str, (producer, epoch): IdAndEpoch) -> WritableTxnMarker {
     let topic = WritableTxnMarkerTopic::default()
         .with_name(text(topic).into())
-        .with_partition_indexes(vec![0])
-        .with_unknown_tagged_field(tags::MARKED_LEADER_EPOCHS, leader_epochs.to_vec().into());
-    let marker = WritableTxnMarker::default()
+        .with_partition_indexes(vec![0]);
+    WritableTxnMarker::default()
         .with_producer_id(producer.into())
         .with_producer_epoch(epoch)
         .with_transaction_result(true)
-        .with_topics(vec![topic]);
+        .with_topics(vec![topic])
+}
+
+fn write_marker(broker: &Sapwood, marker: WritableTxnMarker) -> Option<ErrorCode> {
     let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
     let response = RawClient::connect(broker.address()).call(1, &request);
     ErrorCode::from_code(response.markers[0].topics[0].partitions[0].error_code)
+}
+
+#[test]
+fn a_marker_with_a_lower_fencing_token_is_refused() {
+    let broker = Sapwood::start().expect("a broker");
+    let producer = bank(&broker).init(60_000);
+    // The sender, its broker epoch, its generation, and the response.
+    let cases: [(i32, i64, i64, ErrorCode); 7] = [
+        (1, 5, 1, ErrorCode::None),
+        (1, 5, 1, ErrorCode::None),
+        (1, 5, 0, ErrorCode::StaleBrokerEpoch),
+        (1, 5, 2, ErrorCode::None),
+        (1, 6, 0, ErrorCode::None),
+        (1, 5, 3, ErrorCode::StaleBrokerEpoch),
+        (99, 7, 0, ErrorCode::BrokerIdNotRegistered),
+    ];
+    for (sender, broker_epoch, generation, expected) in cases {
+        let mut token = sender.to_be_bytes().to_vec();
+        token.extend(broker_epoch.to_be_bytes());
+        token.extend(generation.to_be_bytes());
+        let mut marker = commit_marker("money", producer);
+        marker.unknown_tagged_fields.insert(tags::MARKER_FENCING_TOKEN, token.into());
+        let response = write_marker(&broker, marker);
+        assert_eq!(response, Some(expected), "{sender}, {broker_epoch}, {generation}");
+    }
 }
 
 /// In transaction version 1, a marker that the network has delayed looks like that of the next
@@ -123,8 +145,10 @@ fn a_marker_for_another_leader_epoch_does_not_end_a_transaction() {
     ];
     for topic in ["money", "__consumer_offsets"] {
         for (leader_epochs, expected) in cases {
-            let refusal = write_marker(&broker, topic, producer, leader_epochs);
-            assert_eq!(refusal, Some(expected), "{topic}");
+            let mut marker = commit_marker(topic, producer);
+            let fields = &mut marker.topics[0].unknown_tagged_fields;
+            fields.insert(tags::MARKED_LEADER_EPOCHS, leader_epochs.to_vec().into());
+            assert_eq!(write_marker(&broker, marker), Some(expected), "{topic}");
         }
     }
     assert_eq!((bank.ends(), bank.open()), ((1, 0), vec![0]), "the transaction is still open");

@@ -79,7 +79,7 @@ impl Api for WriteTxnMarkersRequest {
                     let index = PartitionIndex(*index);
                     let position = (topic_position, partition_position);
                     let mut result = PartitionProduceResponse::default().with_index(index.get());
-                    if let Err(code) = check_leader_epoch(&broker, topic, partition_position) {
+                    if let Err(code) = check_not_stale(&broker, marker, topic, partition_position) {
                         result.error_code = code.code();
                     } else if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
                         // The group coordinator must learn the outcome, and writes the marker
@@ -121,23 +121,28 @@ fn end(marker: &WritableTxnMarker) -> EndTransactionMarker {
     }
 }
 
-/// Refuses a marker that the coordinator has meant for another leader epoch. If the epoch is an
-/// earlier one, the transaction may be complete, and the marker would end the producer's next one.
-fn check_leader_epoch(
+/// Refuses a marker that is meant for another leader epoch, or that its retry has overtaken. Its
+/// transaction may be complete, and it would end the producer's next one. Kafka's tools send neither
+/// of the two fields.
+fn check_not_stale(
     broker: &Broker,
+    marker: &WritableTxnMarker,
     topic: &WritableTxnMarkerTopic,
     partition_position: usize,
 ) -> Result<(), ErrorCode> {
-    // Kafka's tools do not send the field.
-    let Some(field) = topic.unknown_tagged_fields.get(&tags::MARKED_LEADER_EPOCHS) else {
-        return Ok(());
-    };
-    let (epochs, _) = field.as_chunks();
-    let claimed = epochs.get(partition_position).ok_or(ErrorCode::InvalidRequest)?;
-    let index = PartitionIndex(topic.partition_indexes[partition_position]);
-    let topics = broker.partitions.registry.topics();
-    let hosted = broker.partitions.find(&topics, TopicRef::Name(&topic.name), index)?;
-    hosted.lock()?.leader()?.check_epoch(LeaderEpoch(i32::from_be_bytes(*claimed)))
+    if let Some(field) = topic.unknown_tagged_fields.get(&tags::MARKED_LEADER_EPOCHS) {
+        let (epochs, _) = field.as_chunks();
+        let claimed = epochs.get(partition_position).ok_or(ErrorCode::InvalidRequest)?;
+        let index = PartitionIndex(topic.partition_indexes[partition_position]);
+        let topics = broker.partitions.registry.topics();
+        let hosted = broker.partitions.find(&topics, TopicRef::Name(&topic.name), index)?;
+        hosted.lock()?.leader()?.check_epoch(LeaderEpoch(i32::from_be_bytes(*claimed)))?;
+    }
+    // This is checked last and for each partition, because a slow disk can delay the steps before.
+    if let Some(field) = marker.unknown_tagged_fields.get(&tags::MARKER_FENCING_TOKEN) {
+        broker.coordinators.marker_fencing.check(&broker.image(), field)?;
+    }
+    Ok(())
 }
 
 /// Appends a marker to one partition, and adds it to `pending` unless it is acknowledged at once.
