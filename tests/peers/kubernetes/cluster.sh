@@ -67,7 +67,13 @@ import() {
     local program=/usr/bin/${2##*/}
     mkdir -p image/root/usr/bin
     cp "$2" "image/root$program"
-    for library in $(ldd "$2" | grep -o '/[^ ]*'); do cp --parents --dereference "$library" image/root; done
+    for library in $(ldd "$2" | grep -o '/[^ ]*'); do
+        # The image has no ld.so.cache, so the loader searches only its default directories.
+        case $library in
+        /lib* | /usr/lib*) install -D "$library" "image/root$library" ;;
+        *) install -D --target-directory image/root/usr/lib "$library" ;;
+        esac
+    done
     tar -cf image/layer.tar -C image/root .
     cat > image/config.json <<END
 {"os": "linux", "architecture": "$architecture", "config": {"User": "10001:10001", "Entrypoint": ["$program"${3:+, \"$3\"}]},

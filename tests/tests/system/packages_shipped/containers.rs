@@ -27,10 +27,12 @@ fn with_image(containerfile: &str) -> Machine {
     let machine = Machine::boot().expect("a machine");
     let packages = Packages::around_the_tested_binary("0.0.1").expect("packaging/build");
     let image = packages.image().expect("the image's root");
-    // Unlike the shipped binary, the binary under test needs shared libraries.
+    // Unlike the shipped binary, the binary under test needs shared libraries. The image has no
+    // ld.so.cache, so they must be in the loader's default directories.
     let script = r#"grep -q image-shell "$1" || rm -r image-shell
         for library in $(ldd image/usr/bin/sapwood | grep -o '/[^ ]*'); do
-            [ -L "image-shell$library" ] || [ -e "image-shell$library" ] || install -D "$library" "image$library"; done
+            case $library in /lib* | /usr/lib*) path=$library ;; *) path=/usr/lib/${library##*/} ;; esac
+            [ -L "image-shell$path" ] || [ -e "image-shell$path" ] || install -D "$library" "image$path"; done
         "$0" --file "$1" --name localhost/sapwood:0.0.1 --level 1 --output image.tar "$(dpkg --print-architecture)=.""#;
     let mut shell = Command::new("sh");
     shell

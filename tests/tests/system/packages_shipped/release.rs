@@ -154,7 +154,7 @@ fn mistakes_are_reported_before_anything_is_built() {
     );
     let mut bare = release(native, &foreign);
     bare.env("PATH", dir.path());
-    assert!(refusal(bare).contains("release: cannot find cargo; install Rust"));
+    assert!(refusal(bare).contains("release: cannot find rustup; install Rust"));
 }
 
 #[test]
