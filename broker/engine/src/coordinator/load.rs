@@ -7,7 +7,7 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::batch::{BatchError, Records, batches};
 use protocol::control::EndTransactionMarker;
-use protocol::ids::{Offset, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, TopicName};
 use storage::log::{ReadLimits, ReadPlan};
 
 use super::machine::PartitionMachine;
@@ -24,6 +24,8 @@ const LOAD_BYTES: usize = 1 << 20;
 #[derive(Debug)]
 pub struct Loader<M> {
     machine: M,
+    /// The epoch in which this broker led the partition when loading began.
+    epoch: LeaderEpoch,
     /// The next offset to read.
     from: Offset,
     /// The log end when loading began. All later records come from the new machine itself.
@@ -39,6 +41,9 @@ pub struct Loader<M> {
 /// The reason why a partition cannot be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
+    /// The leader epoch has ended. The coordinator of the next one loads the partition anew.
+    #[error("this broker no longer leads the partition in the same epoch")]
+    EpochEnded,
     /// This broker no longer serves the partition.
     #[error("the partition returned {0}")]
     Partition(ErrorCode),
@@ -51,11 +56,16 @@ pub enum LoadError {
 }
 
 impl<M: PartitionMachine> Loader<M> {
-    /// Starts at the first record of the log.
-    pub(super) fn new<W: Waiter>(config: M::Config, partition: &Partition<W>) -> Self {
+    /// Starts at the first record of the log, which this broker leads in `epoch`.
+    pub(super) fn new<W: Waiter>(
+        config: M::Config,
+        epoch: LeaderEpoch,
+        partition: &Partition<W>,
+    ) -> Self {
         let offsets = partition.offsets();
         Self {
             machine: M::new(config),
+            epoch,
             from: offsets.start,
             end: offsets.end,
             segment_end: offsets.start,
@@ -76,6 +86,10 @@ impl<M: PartitionMachine> Loader<M> {
     }
 
     /// Returns the plan for reading the next chunk, or `None` once everything has been read.
+    ///
+    /// # Errors
+    /// [`LoadError::EpochEnded`] after a change of leader, and [`LoadError::Partition`] if the log
+    /// has failed.
     pub fn plan<W: Waiter>(
         &mut self,
         partition: &Partition<W>,
@@ -83,12 +97,20 @@ impl<M: PartitionMachine> Loader<M> {
         if partition.log().is_failed() {
             return Err(LoadError::Partition(ErrorCode::KafkaStorageError));
         }
+        // A follower may truncate the log below `end`, which the loader would then never reach.
+        if !partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch) {
+            return Err(LoadError::EpochEnded);
+        }
         // Records that were deleted in the meantime are not needed.
         self.from = self.from.max(partition.offsets().start);
         if self.from >= self.end {
             return Ok(None);
         }
         self.segment_end = partition.log().segment_end(self.from).min(self.end);
+        assert!(
+            self.from < self.segment_end,
+            "a leader's log never shrinks, so each read advances"
+        );
         let limits =
             ReadLimits { max_bytes: LOAD_BYTES, up_to: self.segment_end, at_least_one: true };
         let plan = partition.log().read(self.from, limits);

@@ -150,7 +150,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             Stage::Pending(_) if !self.has_lease => NextStep::Wait(None),
             Stage::Pending(until) if *until <= now.instant => {
                 self.stage = Stage::Loading(now.instant);
-                NextStep::Load(Box::new(Loader::new(self.config.clone(), partition)))
+                NextStep::Load(Box::new(Loader::new(self.config.clone(), self.epoch, partition)))
             }
             Stage::Pending(until) => NextStep::Wait(Some(*until)),
             Stage::Loading(_) => NextStep::Wait(None),
@@ -184,6 +184,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
                 let host = Host::new(machine, M::reply_timeout(&self.config));
                 Stage::Active(Box::new(Active { host, loaded_end: Some(end) }))
             }
+            // A change of leader is no fault, so the operator is told nothing.
+            Err(LoadError::EpochEnded) => Stage::Ended,
             Err(LoadError::Disk(error)) => {
                 warn!(%partition, %error, "cannot load the partition of a {}; trying again soon",
                     M::NAME);

@@ -258,3 +258,22 @@ fn a_coordinator_that_resigned_while_loading_does_not_become_active() {
     };
     assert_eq!(group.error, ErrorCode::NotCoordinator);
 }
+
+/// Regression: the loader waited in a busy loop for the records that a truncation had removed.
+#[test]
+fn a_load_ends_when_the_leader_epoch_does() {
+    for leads_again in [false, true] {
+        let mut driver = Driver::new();
+        driver.load();
+        driver.call(commit(5));
+        driver.lead_again(1);
+        let (NextStep::Load(mut loader), _) = driver.next() else { panic!("a load is due") };
+
+        driver.partition.follow(NodeId(2), LeaderEpoch(2));
+        driver.partition.truncate(Offset::ZERO, |_| Ok(())).expect("the disk works");
+        if leads_again {
+            driver.lead_again(3);
+        }
+        assert!(loader.plan(&driver.partition).is_err(), "leads again: {leads_again}");
+    }
+}
