@@ -52,7 +52,8 @@ struct State {
     partitions: BTreeMap<TopicPartition, Watched>,
     /// The partitions that have lost their last complete replica.
     restarted: BTreeSet<TopicPartition>,
-    /// The `restarted` partitions, plus those whose leader has lost its replica.
+    /// The `restarted` partitions, plus those whose leader has lost its replica, and those that a
+    /// change of `min.insync.replicas` has left to such replicas.
     at_risk: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
     exempt: BTreeMap<NodeId, i64>,
@@ -183,6 +184,20 @@ impl Durability {
     /// may need an unclean election.
     pub(super) fn at_risk(&self) -> Vec<TopicPartition> {
         self.state.lock().at_risk.iter().cloned().collect()
+    }
+
+    /// Records that the operator has changed `min.insync.replicas` of a topic. A lower value makes
+    /// the controller forget the eligible replicas (KIP-966). It cannot know yet if all members of
+    /// the ISR have lost their disks.
+    pub(super) fn minimum_changed(&self, world: &World, topic: &str) {
+        let image = world.metadata.image();
+        let Some(topic) = image.topic(topic) else { return };
+        let mut state = self.state.lock();
+        for (partition, metadata) in topic.numbered() {
+            if electable_replicas(metadata).all(|(id, _)| state.exempt.contains_key(&id)) {
+                state.at_risk.insert(TopicPartition { topic: topic.name.clone(), partition });
+            }
+        }
     }
 
     /// Announces that a broker is going to lose its replicas of the topic `only`, or of all topics.

@@ -11,6 +11,13 @@ pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
     for topic in now.topics().iter() {
         let Some(earlier) = before.topics().by_id(topic.id) else { continue };
         for ((index, partition), earlier) in topic.numbered().zip(&earlier.partitions) {
+            // The controller may have completed a handover just before the blackout. A former
+            // leader with a full disk then leaves the ISR.
+            let has_handed_over = earlier.successor.is_some_and(|id| partition.isr.contains(&id))
+                && earlier.leader.is_some_and(|id| !partition.isr.contains(&id));
+            if has_handed_over {
+                continue;
+            }
             // An operator may have removed the replica since, and added it again.
             let is_kept = |id: &NodeId| {
                 partition.replicas.contains(id) && !partition.reassignment.adding.contains(id)

@@ -1,4 +1,4 @@
-//! The newest metadata image that any node has.
+//! The newest metadata image that any node has, and the image of each node.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -40,6 +40,12 @@ impl Metadata {
             }
         }
         Arc::clone(&newest.image)
+    }
+
+    /// Returns the image of one node, which may be older. `None` while the node is down.
+    pub(super) fn image_of(&self, id: NodeId) -> Option<Arc<Image>> {
+        let host = self.0.lock().hosts.get(&id)?.upgrade()?;
+        Some(host.image())
     }
 }
 

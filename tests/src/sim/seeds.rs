@@ -1,7 +1,10 @@
 //! Runs many seeds for a test, and reports those that violate a guarantee.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 use super::{Outcome, Scale, run, write_log};
 
@@ -93,12 +96,32 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
             }
             outcome
         };
-        let outcomes = std::iter::from_fn(take).map(|seed| run(seed, scale));
+        let outcomes = std::iter::from_fn(take).map(|seed| run_with_watchdog(seed, scale));
         outcomes.inspect(count_failure).map(drop_events).collect::<Vec<_>>()
     };
     std::thread::scope(|scope| {
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
         threads.into_iter().flat_map(|thread| thread.join().expect("no run panics")).collect()
+    })
+}
+
+/// The real time after which a run probably hangs. Most take less than a second.
+const HANG_WARNING_DELAY: Duration = Duration::from_secs(300);
+
+/// Runs a seed, and names it if it seems to hang. A busy loop stops the virtual clock, so no timeout
+/// inside the run can report it.
+fn run_with_watchdog(seed: u64, scale: Scale) -> Outcome {
+    std::thread::scope(|scope| {
+        let (running, finished) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            if finished.recv_timeout(HANG_WARNING_DELAY) == Err(RecvTimeoutError::Timeout) {
+                // The test runner would hold back the output of `eprintln!` until the test ends.
+                let _ = writeln!(std::io::stderr(), "the run of seed {seed} seems to hang");
+            }
+        });
+        let outcome = run(seed, scale);
+        drop(running);
+        outcome
     })
 }
 

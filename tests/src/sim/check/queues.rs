@@ -2,17 +2,23 @@
 //! was confirmed (KIP-932). A rejected record reaches the dead letter topic. With key order, no
 //! record overtakes another one with its key. No response has more records than its request has
 //! asked for.
+//!
+//! The one exception is a leader that does not know yet that both it and the share coordinator were
+//! replaced (docs/decisions/queues.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::consumer::Record;
 use client::share::{AcknowledgeType, Delivery};
+use engine::metadata::Image;
+use engine::share::Key;
 use parking_lot::Mutex;
-use protocol::ids::TopicPartition;
+use protocol::ids::{NodeId, TopicName, TopicPartition};
 use tokio::time::Instant;
 
 use super::Position;
+use crate::sim::clients::WORKERS;
 use crate::sim::world::World;
 
 /// The history of each record, as the workers have seen it. Clones share it.
@@ -47,28 +53,41 @@ pub(in crate::sim) fn check_sizes(world: &World, polled: &[Delivery], requested:
     }
 }
 
+/// Returns whether a broker does not know yet that a partition has another leader, and its state
+/// another share coordinator.
+fn has_missed_both_elections(world: &World, broker: NodeId, partition: &TopicPartition) -> bool {
+    let newest = world.metadata.image();
+    // Once a broker is fenced, its lease has expired, and it must notice both with a write.
+    if !newest.brokers().is_active(broker) {
+        return false;
+    }
+    let Some(own) = world.metadata.image_of(broker) else { return false };
+    let Some(topic) = own.topic(&partition.topic) else { return false };
+    let key = Key { group: WORKERS.into(), topic: topic.id, partition: partition.partition };
+    let leader = |image: &Image| image.partition(&partition.topic, partition.partition)?.leader;
+    let coordinator =
+        |image: &Image| image.coordinator(TopicName::SHARE_GROUP_STATE, &key.to_string())?.1;
+    leader(&own) != leader(&newest) && coordinator(&own) != coordinator(&newest)
+}
+
 impl Model {
     /// Records a delivery. A request from before the confirmation may have been answered before it,
     /// too.
-    pub(in crate::sim) fn deliver(&self, world: &World, record: &Record, requested_at: Instant) {
-        let topic_partition = &record.partition;
-        let position = Position::of(record);
+    pub(in crate::sim) fn deliver(&self, world: &World, delivery: &Delivery) {
+        let topic_partition = &delivery.record.partition;
+        let position = Position::of(&delivery.record);
         let new = Entry {
             delivered_at: Instant::now(),
             decided_at: None,
             confirmed_at: None,
             is_accepted: false,
         };
-        if self
-            .0
-            .lock()
-            .entry((topic_partition.clone(), position))
-            .or_insert(new)
-            .confirmed_at
-            .is_some_and(|at| at < requested_at)
-        {
+        let entry = *self.0.lock().entry((topic_partition.clone(), position)).or_insert(new);
+        let was_confirmed = entry.confirmed_at.is_some_and(|at| at < delivery.requested_at);
+        let leader = delivery.leader;
+        if was_confirmed && !has_missed_both_elections(world, leader, topic_partition) {
             world.record_violation(format!(
-                "{position} of {topic_partition} is delivered again after its acknowledgement was confirmed"
+                "broker {leader} delivers {position} of {topic_partition} again after its acknowledgement was confirmed"
             ));
         }
     }

@@ -172,7 +172,9 @@ impl Operator {
                 let minimum = self.rng.random_range(1..=self.world.shape.replicas()).to_string();
                 self.log_event(&format!("sets min.insync.replicas={minimum} for {topic}"));
                 let change = ("min.insync.replicas".to_owned(), ConfigChange::Set(minimum));
-                let _ = self.admin.alter_configs(&Resource::Topic(topic), &[change], false).await;
+                let resource = Resource::Topic(topic.clone());
+                let _ = self.admin.alter_configs(&resource, &[change], false).await;
+                self.world.durability.minimum_changed(&self.world, &topic);
             }
         }
     }

@@ -80,8 +80,9 @@ pub(in crate::sim) async fn work(world: World, id: u32, model: Model, done: watc
                 Vec::new()
             });
             check_sizes(&world, &polled, records_max);
-            for Delivery { record, requested_at, .. } in &polled {
-                model.deliver(&world, record, *requested_at);
+            for delivery in &polled {
+                model.deliver(&world, delivery);
+                let record = &delivery.record;
                 held.lock()
                     .insert((record.partition.clone(), record.offset.get()), Position::of(record));
             }
