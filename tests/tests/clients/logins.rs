@@ -107,6 +107,7 @@ fn kafkajs_logs_in() {
 }
 
 #[test]
+#[ignore = "slow: builds the client"]
 fn rskafka_logs_in() {
     let errors = ExpectedErrors {
         unauthenticated: "SaslAuthenticationFailed",

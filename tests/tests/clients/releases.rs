@@ -14,6 +14,7 @@ fn check(
 }
 
 #[test]
+#[ignore = "slow: installs many releases"]
 fn every_minor_release_of_the_java_client_works() {
     let versions = "0.8.2.2 0.9.0.1 0.10.0.1 0.10.1.1 0.10.2.2 0.11.0.3 1.0.2 1.1.1 \
         2.0.1 2.1.1 2.2.2 2.3.1 2.4.1 2.5.1 2.6.3 2.7.2 2.8.2 \

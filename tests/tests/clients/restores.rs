@@ -36,6 +36,7 @@ fn results(cluster: &Cluster) -> Vec<(usize, usize)> {
 }
 
 #[test]
+#[ignore = "slow: starts Kafka Streams, SeaweedFS and two clusters"]
 fn kafka_streams_with_two_stages_counts_exactly_after_a_restore() {
     let store = SeaweedFs::start().expect("SeaweedFS");
     let three_nodes = || {

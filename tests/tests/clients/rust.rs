@@ -3,6 +3,7 @@
 use sapwood_tests::peers::{CODECS, Peer};
 
 #[test]
+#[ignore = "slow: builds the client"]
 fn rskafka_produces_and_consumes() {
     let scenarios = ["admin"];
     Peer::rust("rskafka").expect("the peer").run(&[&CODECS, &scenarios]).expect("rskafka");

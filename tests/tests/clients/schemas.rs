@@ -18,6 +18,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 const RECORDS_PER_CYCLE: usize = 6;
 
 #[tokio::test]
+#[ignore = "slow: installs the serializers of four languages"]
 async fn serializers_of_four_languages_read_each_other_although_the_leader_is_killed() {
     install_all();
     let mut cluster = three_brokers_with_the_first_as_leader();
@@ -47,6 +48,7 @@ async fn serializers_of_four_languages_read_each_other_although_the_leader_is_ki
 }
 
 #[test]
+#[ignore = "slow: installs the serializers of four languages"]
 fn serializers_log_in_with_the_password_of_a_user_of_the_cluster() {
     install_all();
     let broker = Sapwood::start_with(|properties| {

@@ -56,9 +56,13 @@ struct Week {
     ends_with_attack: bool,
 }
 
-/// A whole week takes too long for the gate. Producer ids expire after a day, so this has the jobs
-/// of one day, the groups of the week, and the transactional ids of half a day.
+/// A short form of the week. Producer ids expire after a day, so this has the jobs of one day, the
+/// groups of the week, and the transactional ids of half a day.
+///
+/// It must run alone, as soak tests do: the broker closes a reader of the huge record that other
+/// tests keep from making progress.
 #[test]
+#[ignore = "soak tier"]
 fn a_broker_with_512_mb_refuses_nothing_to_short_lived_clients() {
     serve(&Week {
         emulated: Counts {

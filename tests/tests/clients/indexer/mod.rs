@@ -59,6 +59,7 @@ const EXCLUSIVE_CASES: &[NamedCase] = &[
 
 /// OpenSearch is expensive to start, so all cases share one.
 #[test]
+#[ignore = "slow: starts OpenSearch"]
 fn the_indexer_acts_on_each_response_of_opensearch() {
     let size_limit = format!("http.max_content_length: {REQUEST_BYTES_MAX}b");
     let settings = [size_limit.as_str(), "action.auto_create_index: -absent,+*"];
