@@ -17,8 +17,11 @@ use crate::sim::partial::harness::Harness;
 /// The time for which the workers stay away. The leader forgets the share-partitions meanwhile.
 pub(super) const ABSENCE: Duration = Duration::from_secs(5);
 
-/// The number of finished jobs, and the size of each.
-const FINISHED: (usize, usize) = (60, 50 << 10);
+/// The number of finished jobs, and the size of each. No two fit into one batch.
+///
+/// A read that begins in the last 64 batches of a log finds the high watermark by a walk over their
+/// headers, at 16 KiB for each. More jobs than that keep this bounded cost out of the measurement.
+const FINISHED: (usize, usize) = (80, 40 << 10);
 /// The most that all brokers may read for each unfinished job.
 const READ_BYTES_MAX: u64 = 512 << 10;
 
