@@ -59,8 +59,8 @@ struct Week {
 /// A short form of the week. Producer ids expire after a day, so this has the jobs of one day, the
 /// groups of the week, and the transactional ids of half a day.
 ///
-/// It must run alone, as soak tests do: the broker closes a reader of the huge record that other
-/// tests keep from making progress.
+/// It must run alone, as soak tests do. The broker closes a reader of the huge record that makes no
+/// progress, and other tests could starve one.
 #[test]
 #[ignore = "soak tier"]
 fn a_broker_with_512_mb_refuses_nothing_to_short_lived_clients() {
