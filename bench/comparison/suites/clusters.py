@@ -90,11 +90,15 @@ def c3(trial):
     for label, end in ends.items():
         # A frozen broker is only fenced when its session expires. That is slow, so this case gets fewer runs.
         pauses = []
-        for attempt in range(scaled(10 if label == "silent" else 50, fixed(3, 1))):
+        attempts = scaled(10 if label == "silent" else 50, fixed(3, 1))
+        for attempt in range(attempts):
             topic = f"failover-{label}-{attempt}"
             cluster.create(topic, cluster.nosync)
             shipper = Shipper(cluster, topic)
-            while len(shipper.acked) < 100:
+            # librdkafka looks for lost leaders once a second. Spread the failures over that period, or every long pause
+            # would have the same length.
+            failure_time = time.monotonic() + 0.5 + attempt / attempts
+            while len(shipper.acked) < 100 or time.monotonic() < failure_time:
                 shipper.send()
                 shipper.wait(0.005)
             leader = cluster.leader(topic)
