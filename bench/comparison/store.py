@@ -9,6 +9,7 @@ import contextlib
 import http.client
 import http.server
 import os
+import tempfile
 import threading
 import time
 import urllib.parse
@@ -133,7 +134,9 @@ class Request(http.server.BaseHTTPRequestHandler):
 
     def do_PUT(self):
         key, _, began = self.arrive()
-        file, length = open(os.memfd_create("object"), "wb", buffering=0), int(self.headers["Content-Length"])
+        # Some builds of Python lack `os.memfd_create`.
+        file = tempfile.TemporaryFile(buffering=0, dir="/dev/shm")
+        length = int(self.headers["Content-Length"])
         for _, size in self.slices(0, length):
             if file.write(self.rfile.read(size)) < size:
                 raise ConnectionError
