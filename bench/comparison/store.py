@@ -134,7 +134,7 @@ class Request(http.server.BaseHTTPRequestHandler):
 
     def do_PUT(self):
         key, _, began = self.arrive()
-        # Some builds of Python lack `os.memfd_create`.
+        # Some builds of Python lack `os.memfd_create`. So /dev/shm must have room for all objects: over 2 GB in `tiers`.
         file = tempfile.TemporaryFile(buffering=0, dir="/dev/shm")
         length = int(self.headers["Content-Length"])
         for _, size in self.slices(0, length):
