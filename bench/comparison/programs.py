@@ -15,6 +15,7 @@ from .options import given
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 KAFKA = "4.4.0"
+# The release that produced bench/results. Record the suites again when you change it.
 CLIENT = "confluent-kafka==2.16.2"
 PIKA = "pika==1.5.2"
 SPRING = "4.2.1"

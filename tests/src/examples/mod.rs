@@ -2,7 +2,7 @@
 //!
 //! An HTML comment before a block, invisible on the rendered page, says how the block is tested:
 //!
-//! - `<!-- run: python confluent-kafka==2.16.2 -->` runs it; `<!-- run slow: … -->` runs it only
+//! - `<!-- run: python confluent-kafka==2.17.0 -->` runs it; `<!-- run slow: … -->` runs it only
 //!   with the soak tests;
 //! - `<!-- step: restore -->` names a block that the test of its page runs, with brokers of its
 //!   own;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::Result;
 use tempfile::TempDir;
 
-use super::python_packages;
+use super::{CONFLUENT_KAFKA, python_packages};
 use crate::process::{Child, run_checked, wait, workspace};
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -36,7 +36,7 @@ pub struct Copiers {
 impl Copiers {
     /// Installs the client. The copiers connect to the brokers at `bootstrap`.
     pub fn of(bootstrap: String) -> Result<Self> {
-        let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.2"])?;
+        let packages = python_packages("confluent-kafka", &[CONFLUENT_KAFKA])?;
         let other = None;
         let dir = tempfile::tempdir()?;
         let running = Vec::new();

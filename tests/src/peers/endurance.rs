@@ -1,7 +1,7 @@
 //! A client that writes and reads while the broker is killed, frozen or cut off:
 //! `tests/peers/python/endurance.py`.
 
-use super::{Peer, commands};
+use super::{CONFLUENT_KAFKA, Peer, commands};
 use crate::process::{Child, run_checked, wait};
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -12,8 +12,6 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(300);
-/// librdkafka's Python client, as most services use it.
-pub(super) const PACKAGE: &str = "confluent-kafka==2.16.2";
 
 /// One client with its topic, and the directory in which it logs acknowledgments.
 #[derive(Debug)]
@@ -37,7 +35,7 @@ impl Endurance {
 
     /// Like [`Endurance::new`], for a cluster with several addresses.
     pub fn on(bootstrap: String, topic: &str) -> Result<Self> {
-        let packages = commands::python_packages("confluent-kafka", &[PACKAGE])?;
+        let packages = commands::python_packages("confluent-kafka", &[CONFLUENT_KAFKA])?;
         let dir = TempDir::new().context("a directory for the client")?;
         let topic = topic.to_owned();
         Ok(Self { bootstrap, topic, dir, packages, power_cuts: false, settings: Vec::new() })

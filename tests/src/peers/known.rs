@@ -5,7 +5,8 @@ use super::Peer;
 use super::commands::{JAVA_LOGGER, maven};
 use anyhow::Result;
 
-const CONFLUENT_KAFKA: &str = "confluent-kafka==2.16.2";
+/// The release of librdkafka's Python client that the tests run, as a requirement for pip.
+pub const CONFLUENT_KAFKA: &str = "confluent-kafka==2.17.0";
 
 impl Peer {
     /// librdkafka's Python client.

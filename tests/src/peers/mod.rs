@@ -60,6 +60,7 @@ pub use franz_go::franz_go_tests;
 pub use kafka_cluster::KafkaCluster;
 pub use kafka_release::KafkaRelease;
 pub use kafka_tools::{KafkaTools, ToolOutput};
+pub use known::CONFLUENT_KAFKA;
 pub use kubernetes::{Kubernetes, custom_resource_definitions, helm};
 pub use librdkafka::Suite;
 pub use opensearch::{Document, OpenSearch};

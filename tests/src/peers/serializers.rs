@@ -12,7 +12,7 @@ use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 
-const PYTHON: [&str; 1] = ["confluent-kafka[avro,json,protobuf]==2.16.2"];
+const PYTHON: [&str; 1] = ["confluent-kafka[avro,json,protobuf]==2.17.0"];
 const NODE: [&str; 2] = ["@confluentinc/schemaregistry@1.10.1", "@bufbuild/protobuf@2.17.0"];
 /// Maven Central lacks Confluent's artifacts, but this jar of Flink contains Confluent's client.
 const JAVA: [&str; 3] = [

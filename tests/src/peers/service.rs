@@ -1,7 +1,7 @@
 //! A typical service, which writes to a topic and reads it in a group:
 //! `tests/peers/python/service.py`, or its equivalent in another language.
 
-use super::{Peer, commands};
+use super::{CONFLUENT_KAFKA, Peer, commands};
 use crate::process::{Child, wait};
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -57,7 +57,7 @@ impl Library {
                 Peer::jvm(name, "streams", "StreamsService", &jars)
             }
             Self::Python | Self::BusyPython => {
-                Peer::python("confluent-kafka", "service.py", &["confluent-kafka==2.16.2"])
+                Peer::python("confluent-kafka", "service.py", &[CONFLUENT_KAFKA])
             }
             Self::Go => Peer::go("franz-go"),
             Self::Node => Peer::node("kafkajs-alone", "service.js", &["kafkajs@2.2.4"]),

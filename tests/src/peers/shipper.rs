@@ -8,8 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
-use super::Peer;
-use super::endurance::PACKAGE;
+use super::{CONFLUENT_KAFKA, Peer};
 use crate::process::{Child, wait};
 
 const LIMIT: Duration = Duration::from_secs(180);
@@ -71,7 +70,7 @@ impl Library {
     pub fn install(self) -> Result<InstalledClient> {
         let peer = match self {
             Self::Java => Peer::java("4.4.0", "Shipper")?,
-            Self::Librdkafka => Peer::python("confluent-kafka", "shipper.py", &[PACKAGE])?,
+            Self::Librdkafka => Peer::python("confluent-kafka", "shipper.py", &[CONFLUENT_KAFKA])?,
         };
         Ok(InstalledClient(self, peer))
     }

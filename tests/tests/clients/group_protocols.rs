@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use sapwood_tests::peers::python_packages;
+use sapwood_tests::peers::{CONFLUENT_KAFKA, python_packages};
 use sapwood_tests::process::{
     Child, Sapwood, run_checked, run_sapwood, sapwood_command, wait, workspace,
 };
@@ -96,7 +96,7 @@ fn a_cooperative_group_can_switch_to_the_consumer_protocol_and_back() {
 
 fn changes(assignor: &str) {
     let broker = Sapwood::start().expect("a broker");
-    let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.2"]);
+    let packages = python_packages("confluent-kafka", &[CONFLUENT_KAFKA]);
     let mut readers = Readers {
         packages: packages.expect("the client"),
         bootstrap: broker.address().to_string(),

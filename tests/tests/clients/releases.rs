@@ -33,7 +33,7 @@ fn every_minor_release_of_the_java_client_works() {
 #[test]
 #[ignore = "slow: installs many releases"]
 fn a_release_of_librdkafka_from_each_year_works() {
-    let versions = "0.11.6 1.3.0 1.5.0 1.7.0 1.9.2 2.3.0 2.6.1 2.12.2 2.16.2";
+    let versions = "0.11.6 1.3.0 1.5.0 1.7.0 1.9.2 2.3.0 2.6.1 2.12.2 2.17.0";
     let steps =
         &[(Create, "0"), (Produce, "0"), (Consume, "0"), (Transaction, "1.4"), (Scram, "0")];
     check("librdkafka", Program::Python("confluent-kafka"), versions, steps);

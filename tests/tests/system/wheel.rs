@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use sapwood_tests::packages::Packages;
-use sapwood_tests::peers::python_packages;
+use sapwood_tests::peers::{CONFLUENT_KAFKA, python_packages};
 use sapwood_tests::process::{run_checked, wait, workspace};
 use tempfile::TempDir;
 
@@ -34,7 +34,7 @@ impl Environment {
         let mut pip = Command::new("python3");
         pip.args(["-m", "pip", "--python"]).arg(dir.path().join("bin/python"));
         run_checked("pip", pip.args(["install", "--no-index"]).arg(wheel), LIMIT).expect("pip");
-        let packages = ["pytest==9.2.0", "pytest-xdist==3.9.0", "confluent-kafka==2.16.2"];
+        let packages = ["pytest==9.2.0", "pytest-xdist==3.9.0", CONFLUENT_KAFKA];
         let libraries = python_packages("pytest", &packages).expect("pytest");
         Self { dir, libraries }
     }

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use sapwood_tests::peers::{KafkaCluster, Peer};
+use sapwood_tests::peers::{CONFLUENT_KAFKA, KafkaCluster, Peer};
 use sapwood_tests::process::{Child, Cluster, run_checked, wait};
 use tempfile::TempDir;
 
@@ -80,7 +80,7 @@ impl Writer {
 }
 
 fn steady(verb: &str, bootstrap: &str, numbers: &[u64]) -> Command {
-    let peer = Peer::python("confluent-kafka", "steady.py", &["confluent-kafka==2.16.2"]);
+    let peer = Peer::python("confluent-kafka", "steady.py", &[CONFLUENT_KAFKA]);
     let mut command = peer.expect("librdkafka").into_command();
     command.args([verb, bootstrap, TOPIC]).args(numbers.iter().map(u64::to_string));
     command

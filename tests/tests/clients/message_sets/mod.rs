@@ -21,7 +21,7 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::peers::old_python_with;
+use sapwood_tests::peers::{CONFLUENT_KAFKA, old_python_with};
 use sapwood_tests::process::{
     Cluster, Sapwood, free_port, run_checked, run_sapwood, wait, workspace,
 };
@@ -36,7 +36,7 @@ fn run(scenario: &str) -> Sapwood {
     let broker = Sapwood::start().expect("a broker");
     let packages = [
         "kafka-python==2.0.2",
-        "confluent-kafka==2.16.2",
+        CONFLUENT_KAFKA,
         "python-snappy==0.7.3",
         "lz4==4.4.5",
         "xxhash==3.5.0",

@@ -15,13 +15,13 @@ use std::time::Duration;
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::fixtures::acls::AUTHORIZER;
 use sapwood_tests::fixtures::listeners::{MODULE, add, add_tls, key_store, list, start_with_tls};
-use sapwood_tests::peers::{Peer, apache};
+use sapwood_tests::peers::{CONFLUENT_KAFKA, Peer, apache};
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_checked, wait};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
 fn librdkafka(topic: &str, settings: &[String]) -> Command {
-    let packages = ["confluent-kafka==2.16.2"];
+    let packages = [CONFLUENT_KAFKA];
     let peer = Peer::python("confluent-kafka", "round_trip.py", &packages).expect("librdkafka");
     let mut python = peer.into_command();
     python.arg(topic).args(settings);
