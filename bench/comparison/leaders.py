@@ -59,17 +59,32 @@ def await_all(node, topics, what, is_met):
                     time.sleep(0.05)
 
 
-def active_controller(node):
-    """Returns the id of the active controller (DescribeQuorum v0)."""
+class Quorum(NamedTuple):
+    """The leader of the metadata quorum and its epoch, unless `error` is set."""
+
+    error: int
+    leader: int = -1
+    epoch: int = -1
+
+
+def describe_quorum(port: int) -> Quorum:
+    """DescribeQuorum, version 0."""
     name = b"__cluster_metadata"
     body = b"\0\2" + bytes([len(name) + 1]) + name + b"\2" + struct.pack(">i", 0) + b"\0\0\0"
-    with wire.connect(node.port) as connection:
+    with wire.connect(port) as connection:
         answer = wire.ask(connection, DESCRIBE_QUORUM, 0, body)
     answer.int8()
-    wire.check(answer.int16(), "describe the quorum")
+    if error := answer.int16():
+        return Quorum(error)
     answer.bytes(len(name) + 7)
-    wire.check(answer.int16(), "describe the quorum")
-    return answer.int32()
+    return Quorum(answer.int16(), answer.int32(), answer.int32())
+
+
+def active_controller(node):
+    """Returns the id of the active controller."""
+    quorum = describe_quorum(node.port)
+    wire.check(quorum.error, "describe the quorum")
+    return quorum.leader
 
 
 def elect_preferred(node):

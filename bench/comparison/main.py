@@ -51,10 +51,19 @@ def run_round(suite, number, whole_runs, results):
         for whole_run in whole_runs:
             directory = whole_run.directory / f"{part}-{number}"
             with contextlib.ExitStack() as cleanup:
+                if given.logs:
+                    cleanup.callback(copy_logs, directory, given.logs / f"{whole_run.name}-{directory.name}")
                 figures = suite.PARTS[part](Trial(whole_run.name, directory, cleanup, whole_run))
             results.record(number, whole_run.name, figures)
             if not getattr(suite, "KEEPS_FILES", False):
                 shutil.rmtree(directory)
+
+
+def copy_logs(trial: pathlib.Path, target: pathlib.Path) -> None:
+    """Copies the log of each broker of a trial, and names it after the broker's directory."""
+    target.mkdir(parents=True, exist_ok=True)
+    for log in trial.glob("*/broker.log"):
+        shutil.copyfile(log, target / f"{log.parent.name}.log")
 
 
 def parse():
@@ -93,6 +102,7 @@ def add_options(parser, suite):
     option("--program", type=path, metavar="PATH", help="the Sapwood binary; default: build it in the release profile")
     option("--null-broker", type=path, metavar="PATH", help="the null broker; default: build it in the release profile")
     option("--earlier", type=path, metavar="PATH", help="another Sapwood binary, which is measured as the broker `earlier`")
+    option("--logs", type=path, metavar="DIR", help="keep the brokers' logs in this directory, even if the run fails")
     option("--awake", action="store_true", help="keep the processors from sleeping, with loops of idle priority")
     mode = parser.add_mutually_exclusive_group().add_argument
     mode("--brief", action="store_true", help="only check that the suite works: one tiny round, whose figures mean nothing")

@@ -128,6 +128,6 @@ def command_line():
     """Returns the command that repeats this run, without the paths of this machine."""
     words = []
     for word in sys.argv[1:]:
-        if word != "--write" and not word.startswith(("--program=", "--null-broker=")):
+        if word != "--write" and not word.startswith(("--program=", "--null-broker=", "--logs=")):
             words.append(word)
     return f"bench/compare {' '.join(words)}"

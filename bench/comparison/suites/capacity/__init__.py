@@ -1,122 +1,34 @@
-"""Three brokers with 50,000 topics take 5,000 records a second, while one of them is killed and returns.
+"""Three brokers with 50,000 topics take records, while one of them is killed or stopped, and returns.
 
-Each topic has one partition with three replicas. The records have 100 bytes, use acks=all, and go to the topics in turn:
-to 1,000 of them in the part `busy`, and to all in the part `spread`. --scale changes only the number of topics. The
-broker that is killed is the active controller. The run fails if an acknowledged record is not at its offset at the end.
+Each topic has one partition with three replicas. The records have 100 bytes, and go to the topics in turn. --scale
+changes only the number of topics.
+
+The parts `busy` and `spread` send 5,000 records a second with acks=all: to 1,000 topics, and to all of them. They kill
+the active controller. The run fails if an acknowledged record is not at its offset at the end.
 
 A latency runs from the time at which a record was due until its acknowledgement, so the longest one is the longest
 stall. The times until all partitions have reached a state include reading their metadata once. The CPU time of the
 failover is that of the two other brokers, until five seconds after they have left the dead one behind, and without
 their rate before it.
+
+The part `restart` sends 1,000 records a second with acks=1 to 200 topics, on brokers with the default replication
+settings. It stops a broker that is not the active controller with SIGTERM, starts it again, waits until all ISRs are
+whole, and elects the preferred leaders. `+controller` then does the same with the active controller, and `+min-acks-1`
+sets min.acks=1. A pause is the longest latency of the records that were due in a phase. A record is lost if it was
+acknowledged in that phase, and is not at its offset at the end.
 """
 
 import functools
-import struct
-import sys
-import time
 
-from ... import leaders, wire
-from ...cluster import NODES
-from ...leaders import Failover, array
+from ...leaders import Failover
 from ...options import fixed, scaled
-from ..growth.meter import Meter
-from .records import Producer, read
+from . import restarts
+from .records import Producer
+from .run import Run
 
 BROKERS = ["sapwood"]
 HAS_CASES = True
 ROUNDS = 1
-
-
-class Run:
-    """The steps of a part. Each prints its figures as soon as it has them."""
-
-    def __init__(self, trial, count):
-        self.began = time.monotonic()
-        self.figures = {}
-        self.topics = [f"tenant-{number}" for number in range(count)]
-        self.cluster = trial.cluster()
-        for node in self.cluster.nodes:
-            # The records have old timestamps.
-            node.settings["log.retention.ms"] = -1
-        self.cluster.start()
-        for node in self.cluster.nodes:
-            # A clean stop would sync every partition, only for its files to be deleted.
-            trial.cleanup.callback(node.kill)
-        self.meter = Meter(self.cluster.nodes)
-
-    def say(self, text):
-        print(f"{time.monotonic() - self.began:5.0f} s: {text}", flush=True)
-
-    def record(self, name, value):
-        self.figures[name] = value
-        self.say(f"{name}: {value:,.2f}")
-
-    def create(self):
-        """Creates the topics (CreateTopics v2), and waits until their leaders serve them."""
-        began, done = time.monotonic(), 0
-        with wire.connect(self.cluster.nodes[0].port, leaders.TIMEOUT_SECONDS) as connection:
-            for chunk in leaders.chunks(self.topics, 2500):
-                each = [wire.text(topic) + struct.pack(">ihii", 1, NODES, 0, 0) for topic in chunk]
-                answer = wire.ask(connection, wire.CREATE_TOPICS, 2, array(each) + struct.pack(">ib", 600_000, 0))
-                answer.int32()
-                for topic, error, _ in answer.list(lambda: (answer.text(), answer.int16(), answer.text())):
-                    wire.check(error, f"create {topic}")
-                done += len(chunk)
-                self.say(f"created {done:,} topics")
-        read(self.cluster.nodes, self.topics)
-        self.record("create the topics, s", time.monotonic() - began)
-
-    def rest(self):
-        self.meter.await_idle(60)
-        self.record("idle, CPU ms/s per broker", self.meter.rate(fixed(15, 0.2)).cpu * 1e3 / NODES)
-        self.record("idle, MB per broker", self.meter.resident() / 1e6 / NODES)
-
-    def fail_over(self, failover):
-        """Runs beside the producer. Returns the times at which each phase began and ended."""
-        survivors = Meter(failover.survivors)
-        time.sleep(fixed(3, 0.5))
-        steady, before = time.monotonic(), self.meter.total()
-        survivors.idle = survivors.rate(fixed(10, 0.5))
-        used = self.meter.total().minus(before)
-        self.record("steady, CPU ms/s per broker", used.cpu / used.seconds * 1e3 / NODES)
-
-        self.say(f"killing broker {failover.id}, which leads {len(failover.led):,} partitions")
-        before = survivors.total()
-        killed = time.monotonic()
-        failover.victim.kill()
-        failover.await_leaders()
-        self.record("failover, s until all have a leader", time.monotonic() - killed)
-        failover.await_shrunk()
-        time.sleep(fixed(5, 0.5))
-        self.record("failover, CPU s", max(survivors.cost_since(before).cpu, 0))
-
-        restarted = time.monotonic()
-        self.record("return, s until it responds", failover.victim.begin(failover.victim.await_answer))
-        failover.await_whole()
-        self.record("return, s until all ISRs are whole", time.monotonic() - restarted)
-        time.sleep(fixed(3, 0.5))
-        self.record("at the end, MB per broker", self.meter.resident() / 1e6 / NODES)
-        return {"steady": (steady, killed), "failover": (killed, restarted), "return": (restarted, time.monotonic())}
-
-    def record_latencies(self, phases, acked):
-        for phase, (began, ended) in phases.items():
-            took = sorted(one.done - one.due for one in acked if began <= one.due < ended)
-            self.record(f"{phase}, records/s", sum(began <= one.done < ended for one in acked) / (ended - began))
-            self.record(f"{phase}, p99 ms", took[len(took) * 99 // 100] * 1e3)
-            self.record(f"{phase}, longest ms", took[-1] * 1e3)
-
-    def verify(self, topics, acked):
-        def missing():
-            logs = read(self.cluster.nodes, topics)
-            return [one for one in acked if logs[one.topic].get(one.offset) != one.sequence]
-
-        if lost := missing():
-            # A preferred leader may just have taken over, and its high watermark lags at first.
-            time.sleep(10)
-            lost = missing()
-        if lost:
-            sys.exit(f"{self.cluster.name} has lost {len(lost):,} acknowledged records, such as {lost[0]}")
-        self.record("acknowledged records, all read back", len(acked))
 
 
 def measure(part, busy_max, trial):
@@ -130,7 +42,8 @@ def measure(part, busy_max, trial):
     acked = producer.finish()
     run.record_latencies(phases, acked)
     run.verify(busy, acked)
-    return {f"{name}: {part}, {len(run.topics):,} topics": value for name, value in run.figures.items()}
+    return run.figures_of(part)
 
 
-PARTS = {"busy": functools.partial(measure, "busy", 1000), "spread": functools.partial(measure, "spread", None)}
+PARTS = {"busy": functools.partial(measure, "busy", 1000), "spread": functools.partial(measure, "spread", None)} | restarts.PARTS
+BRIEF_PARTS = ["busy", "spread", "restart+controller"]

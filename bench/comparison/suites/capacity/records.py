@@ -39,8 +39,10 @@ def batch(sequence):
 class Producer:
     """Sends records to the topics in turn, and repeats each until it is acknowledged. It has its own process, and so its own GIL."""
 
-    def __init__(self, cleanup, nodes, topics, rate):
+    def __init__(self, cleanup, nodes, topics, rate, acks=-1, linger_seconds=LINGER_SECONDS):
         self.nodes = nodes
+        self.acks = acks
+        self.linger_seconds = linger_seconds
         self.leaders = {one.topic: one.leader for one in leaders.partitions(nodes[0], topics)}
         self.queues = {id: collections.deque() for id in range(1, len(nodes) + 1)}
         self.changed = threading.Condition()
@@ -67,7 +69,7 @@ class Producer:
         for work in [self.retry, *senders]:
             threading.Thread(target=work, daemon=True).start()
         began, count = time.monotonic(), 0
-        while not self.stopping.wait(LINGER_SECONDS):
+        while not self.stopping.wait(self.linger_seconds):
             numbers = range(count, int((time.monotonic() - began) * rate))
             self.enqueue(Record(topics[number % len(topics)], number // len(topics), began + number / rate) for number in numbers)
             count += len(numbers)
@@ -105,7 +107,7 @@ class Producer:
     def produce(self, connection, records):
         """Sends the records (Produce v3), and removes those that are acknowledged."""
         each = [wire.text(topic) + struct.pack(">ii", 1, 0) + batch(record.sequence) for topic, record in records.items()]
-        answer = wire.ask(connection, wire.PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) + array(each))
+        answer = wire.ask(connection, wire.PRODUCE, 3, struct.pack(">hhi", -1, self.acks, 30_000) + array(each))
         done = time.monotonic()
         for _ in range(answer.int32()):
             topic = answer.text()
