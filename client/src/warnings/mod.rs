@@ -57,13 +57,18 @@ impl Facts {
         warnings.extend(self.advertised.iter().filter_map(Advertised::warning));
         warnings.extend(self.listeners.iter().filter_map(Listener::warning));
         if self.brokers > 1 {
-            warnings.extend(replication::of_topics(&self.topics));
+            warnings.extend(replication::of_topics(&self.topics, self.brokers));
             warnings.extend(self.defaults.and_then(replication::of_defaults));
         }
         warnings.extend(self.loads.iter().filter_map(Load::warning));
         warnings.extend(store::of_cluster(&self.stores));
         warnings.sort_by_key(|warning| !warning.is_critical);
         warnings
+    }
+
+    /// Returns whether a topic has a single replica although the cluster could hold more.
+    pub fn has_single_replicas(&self) -> bool {
+        self.brokers > 1 && self.topics.iter().any(|topic| topic.replication.factor == 1)
     }
 }
 

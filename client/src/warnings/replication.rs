@@ -1,8 +1,13 @@
 //! The rules for replication: in a cluster, a topic should keep its records and accept writes when
 //! one broker fails.
 
+use protocol::ids::TopicName;
+
 use super::Warning;
 use crate::wording::shortened;
+
+/// The number of replicas with which a topic still has two copies while one broker is down.
+const SAFE_FACTOR: usize = 3;
 
 /// A topic.
 #[derive(Clone, Debug)]
@@ -25,8 +30,32 @@ pub struct Replication {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Risk {
     SingleReplica,
+    TwoReplicas,
     EveryReplicaRequired,
     OneReplicaRequired,
+}
+
+impl Topic {
+    /// Returns the topic's worst risk in a cluster of this many brokers.
+    fn risk(&self, brokers: usize) -> Option<Risk> {
+        // A cluster that has grown one broker at a time is left with such topics.
+        if self.replication.factor == 2 && brokers >= SAFE_FACTOR {
+            return Some(Risk::TwoReplicas);
+        }
+        self.replication.risk()
+    }
+
+    /// Returns the key that sets the number of replicas, if the controller adds them by itself.
+    fn factor_key(&self) -> Option<&'static str> {
+        match self.name.as_str() {
+            TopicName::CONSUMER_OFFSETS => Some("offsets.topic.replication.factor"),
+            TopicName::TRANSACTION_STATE => Some("transaction.state.log.replication.factor"),
+            TopicName::SHARE_GROUP_STATE => {
+                Some("share.coordinator.state.topic.replication.factor")
+            }
+            _ => None,
+        }
+    }
 }
 
 impl Replication {
@@ -35,60 +64,125 @@ impl Replication {
             (1, _) => Some(Risk::SingleReplica),
             (factor, Some(required)) if required >= factor => Some(Risk::EveryReplicaRequired),
             // With two replicas, 1 is the only value that tolerates a failure.
-            (3.., Some(1)) => Some(Risk::OneReplicaRequired),
+            (SAFE_FACTOR.., Some(1)) => Some(Risk::OneReplicaRequired),
             _ => None,
         }
     }
 }
 
 impl Risk {
-    const ALL: [Self; 3] =
-        [Self::SingleReplica, Self::EveryReplicaRequired, Self::OneReplicaRequired];
+    const ALL: [Self; 4] = [
+        Self::SingleReplica,
+        Self::TwoReplicas,
+        Self::EveryReplicaRequired,
+        Self::OneReplicaRequired,
+    ];
 
     fn detail(self) -> &'static str {
         match self {
             Self::SingleReplica => {
                 "topics with a single replica are lost if that replica's disk fails"
             }
+            Self::TwoReplicas => {
+                "topics with two replicas are left with a single copy while one broker is down"
+            }
             Self::EveryReplicaRequired => {
-                "topics whose min.insync.replicas requires every replica refuse acks=all while one broker is down"
+                "topics whose min.insync.replicas requires every replica refuse writes while one broker is down"
             }
             Self::OneReplicaRequired => {
-                "topics with min.insync.replicas=1 may acknowledge acks=all writes that only one broker has"
+                "topics with min.insync.replicas=1 may acknowledge writes that only one broker has"
             }
         }
     }
-}
 
-/// Returns one warning for each risk, with the topics that it affects.
-pub(super) fn of_topics(topics: &[Topic]) -> impl Iterator<Item = Warning> {
-    Risk::ALL.into_iter().filter_map(|risk| {
-        let affected = topics.iter().filter(|topic| topic.replication.risk() == Some(risk));
-        let mut names: Vec<String> = affected.map(|topic| topic.name.clone()).collect();
+    fn needs_replicas(self) -> bool {
+        matches!(self, Self::SingleReplica | Self::TwoReplicas)
+    }
+
+    /// Returns the warning about these topics, if there are any.
+    fn warning(self, topics: &[&Topic], advice: String) -> Option<Warning> {
+        if topics.is_empty() {
+            return None;
+        }
+        let mut names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         // Users recognize their own topics more easily than internal ones.
         names.sort_by_key(|name| name.starts_with("__"));
-        let names = shortened(names).join(", ");
-        let advice = match risk {
-            Risk::SingleReplica => {
-                "add replicas with `sapwood topic alter TOPIC --replicas N`, and set default.replication.factor"
-            }
-            Risk::EveryReplicaRequired => "lower min.insync.replicas, or add replicas",
-            Risk::OneReplicaRequired => "run `sapwood topic alter TOPIC -c min.insync.replicas=2`, and set that key on all brokers for new topics",
-        };
-        let detail = format!("{}: {names}", risk.detail());
-        (!names.is_empty()).then(|| Warning::new("replication", detail, advice))
-    })
+        let detail = format!("{}: {}", self.detail(), shortened(names).join(", "));
+        Some(Warning::new("replication", detail, advice))
+    }
+}
+
+/// Returns the warnings for each risk, with the topics that it affects.
+pub(super) fn of_topics(topics: &[Topic], brokers: usize) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for risk in Risk::ALL {
+        let affected = topics.iter().filter(|topic| topic.risk(brokers) == Some(risk));
+        if !risk.needs_replicas() {
+            let advice = "run `sapwood topic alter TOPIC --unset min.insync.replicas`, and remove that key from the brokers' settings";
+            warnings.extend(risk.warning(&Vec::from_iter(affected), advice.into()));
+            continue;
+        }
+        let (internal, others): (Vec<&Topic>, Vec<&Topic>) =
+            affected.partition(|topic| topic.factor_key().is_some());
+        let factor = brokers.min(SAFE_FACTOR);
+        let advice = format!(
+            "add replicas to all of them with `sapwood topic alter --regex '.*' --min-replicas {factor}`"
+        );
+        warnings.extend(risk.warning(&others, advice));
+        let keys = Vec::from_iter(internal.iter().filter_map(|topic| topic.factor_key()));
+        let advice = format!(
+            "the controller adds replicas to internal topics while all brokers run; if it does not, remove {} from its configuration",
+            keys.join(" and ")
+        );
+        warnings.extend(risk.warning(&internal, advice));
+    }
+    warnings
 }
 
 /// Warns if topics that are created with the defaults would be at risk.
 pub(super) fn of_defaults(defaults: Replication) -> Option<Warning> {
     let risk = defaults.risk()?;
     let mut subject = format!("default.replication.factor={}", defaults.factor);
-    if let Some(required) = defaults.min_in_sync
-        && risk != Risk::SingleReplica
-    {
+    if risk.needs_replicas() {
+        let advice = "remove default.replication.factor: new topics then get a replica on each broker, up to three";
+        return Some(Warning::new(subject, risk.detail(), advice));
+    }
+    if let Some(required) = defaults.min_in_sync {
         subject += &format!(" with min.insync.replicas={required}");
     }
-    let advice = "with three or more brokers, set default.replication.factor=3 and min.insync.replicas=2; with two, use 2 and 1";
+    let advice = "remove min.insync.replicas: it is then 2 for topics with three or more replicas, and 1 for the others";
     Some(Warning::new(subject, risk.detail(), advice))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn advice(brokers: usize, topics: &[(&str, usize)]) -> Vec<String> {
+        let topic = |(name, factor): &(&str, usize)| Topic {
+            name: (*name).to_owned(),
+            replication: Replication { factor: *factor, min_in_sync: None },
+        };
+        let warnings = of_topics(&Vec::from_iter(topics.iter().map(topic)), brokers);
+        warnings.into_iter().map(|warning| warning.advice).collect()
+    }
+
+    #[test]
+    fn the_advised_number_of_replicas_fits_the_cluster() {
+        for (brokers, factor, advised) in [(2, 1, 2), (3, 1, 3), (3, 2, 3), (5, 1, 3)] {
+            let advice = advice(brokers, &[("logs", factor)]);
+            assert_eq!(advice.len(), 1);
+            assert!(advice[0].ends_with(&format!("--min-replicas {advised}`")), "{advice:?}");
+        }
+        assert!(advice(2, &[("logs", 2)]).is_empty());
+        assert!(advice(5, &[("logs", 3)]).is_empty());
+    }
+
+    /// The command skips internal topics, so it would never end their warning.
+    #[test]
+    fn an_internal_topic_is_left_to_the_controller() {
+        let advice = advice(3, &[("__consumer_offsets", 1), ("logs", 1)]);
+        assert!(advice[0].contains("--min-replicas 3"), "{advice:?}");
+        assert!(advice[1].contains("remove offsets.topic.replication.factor from"), "{advice:?}");
+    }
 }

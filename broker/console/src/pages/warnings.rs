@@ -15,13 +15,14 @@ use super::words::count;
 use crate::report::Report;
 use crate::snapshot::{ClusterSnapshot, Member};
 
-/// Renders the warnings. They are collapsed unless one is critical, because some may be accepted
-/// risks.
+/// Renders the warnings. Some may be accepted risks, so they are collapsed unless one is critical,
+/// or the loss of one disk would lose a topic.
 pub(super) fn section(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Html {
-    let warnings = facts(broker, snapshot, viewer).warnings();
+    let facts = facts(broker, snapshot, viewer);
+    let warnings = facts.warnings();
     let Some(first) = warnings.first() else { return html! {} };
     html! {
-        details.finding.degraded open[first.is_critical] {
+        details.finding.degraded open[first.is_critical || facts.has_single_replicas()] {
             summary { strong { (count(warnings.len(), "warning")) } ": " (subjects(&warnings)) }
             ul {
                 @for Warning { subject, detail, advice, .. } in &warnings {

@@ -1,16 +1,21 @@
 //! The warnings of `sapwood doctor`, and the causes that it and `sapwood cluster health` name.
 
+use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::time::Duration;
 
+use client::admin::NewTopic;
+use client::cluster::TopicSelection;
 use protocol::ErrorCode;
 use protocol::fields::text;
 use protocol::ids::TopicName;
-use sapwood_tests::fixtures::cluster::{await_all_brokers, run_cli, succeeds_in_time};
-use sapwood_tests::fixtures::doctor::{doctor, rows};
-use sapwood_tests::fixtures::replicas::{create, nodes, until, write};
+use sapwood_tests::fixtures::cluster::{await_all_brokers, quorum, run_cli, succeeds_in_time};
+use sapwood_tests::fixtures::doctor::{
+    await_finding, doctor, follow_advice, rows, suggested_command,
+};
+use sapwood_tests::fixtures::replicas::{count, create, nodes, until, write};
 use sapwood_tests::process::{
-    Child, Cluster, CmdOutput, Sapwood, free_port, run_checked, run_sapwood, sapwood_command,
+    Child, Cluster, CmdOutput, Sapwood, free_port, http, run_checked, run_sapwood, sapwood_command,
     signal, wait,
 };
 use sapwood_tests::raw_client::{RawClient, one_record};
@@ -46,19 +51,84 @@ fn doctor_warns_of_topics_that_depend_on_one_broker() {
     let at = cluster.bootstrap();
     let sapwood = |words: &str| run_sapwood(&at, words).expect("it succeeds");
     sapwood("topic create safe");
-    sapwood("topic create pair -r 2 -c min.insync.replicas=1");
     await_rows(&[], || problems(&at));
+    sapwood("topic create pair -r 2 -c min.insync.replicas=1");
     sapwood("topic create single -r 1");
     sapwood("topic create strict -c min.insync.replicas=3");
     sapwood("topic create lax -c min.insync.replicas=1");
     let warnings = [
         "replication | warning | topics with a single replica are lost if that replica's disk fails: single |",
-        "replication | warning | topics whose min.insync.replicas requires every replica refuse acks=all while one broker is down: strict |",
-        "replication | warning | topics with min.insync.replicas=1 may acknowledge acks=all writes that only one broker has: lax |",
+        "replication | warning | topics with two replicas are left with a single copy while one broker is down: pair |",
+        "replication | warning | topics whose min.insync.replicas requires every replica refuse writes while one broker is down: strict |",
+        "replication | warning | topics with min.insync.replicas=1 may acknowledge writes that only one broker has: lax |",
     ];
     await_rows(&warnings, || problems(&at));
     // The broker caps min.insync.replicas=2 at the single replica.
     assert_eq!(sapwood("topic list --under-min-isr -o name"), "");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn after_one_broker_grows_to_three_the_advised_command_protects_all_topics() {
+    let mut cluster = Cluster::of_one().expect("a broker");
+    let console = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    cluster.brokers[0]
+        .restart_with(|properties| _ = properties.set("http.listener", &console.to_string()))
+        .expect("a console");
+    let at = cluster.bootstrap();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let mut topics = Vec::new();
+    for name in ["logs", "orders"] {
+        let topic = client.create(NewTopic::new(name).partitions(3)).await.expect("a topic");
+        write(&client, &topic, 3, 0..100).await;
+        topics.push(topic);
+    }
+    run_sapwood(&at, "group seek reader --topics logs --to start --execute").expect("an offset");
+    for _ in 0..2 {
+        cluster.join("broker,controller").expect("a node joins");
+    }
+    await_all_brokers(&cluster);
+
+    let finding = await_finding(&at, "disk fails: logs, orders");
+    let command = suggested_command(&finding).expect("a command");
+    let is_advised = |row: &String| row.starts_with("warning | true") && row.contains(&command);
+    assert!(health(&at).iter().any(is_advised), "{:#?}", health(&at));
+    let overview = http::request_with(console, "GET", "/", "").expect("the overview").body;
+    let (_, warnings) = overview.split_once("degraded\" open").expect("the warnings are open");
+    assert!(warnings.contains("--min-replicas 3"), "{warnings}");
+
+    follow_advice(&at, &finding);
+    let repeated = run_sapwood(&at, &command.replace('\'', "")).expect("it can be repeated");
+    assert_eq!(repeated, "no topic is left to raise to 3 replicas per partition\n");
+    await_rows(&[], || health(&at).into_iter().filter(|row| row.starts_with("warning")).collect());
+    wait::until("three voters", LIMIT, || (quorum(&cluster) == (3, 0)).then_some(()))
+        .expect("the new nodes vote");
+
+    cluster.brokers[0].kill();
+    std::fs::remove_dir_all(cluster.brokers[0].properties().log_dir()).expect("remove the data");
+    let client = TestClient::to(cluster.brokers[1].address());
+    for topic in &topics {
+        until(&client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
+        assert_eq!(count(&client, topic, 3).await, 100);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_minimum_of_replicas_spreads_the_new_ones_and_removes_none() {
+    let cluster = Cluster::start(3).expect("three brokers");
+    await_all_brokers(&cluster);
+    let at = cluster.brokers[0].address().to_string();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 3, &[1], 1).await;
+    client.admin().reassign(&[(partition(&topic, 0), nodes(&[1, 2, 3]))]).await.expect("a move");
+    let shown = run_sapwood(&at, "topic alter logs --min-replicas 2 --dry-run").expect("a plan");
+    assert!(shown.starts_with("would raise 1 topic to 2 replicas per partition"), "{shown}");
+    run_sapwood(&at, "topic alter logs --min-replicas 2").expect("the moves start");
+    until(&client, &topic, |_, isr| isr.len() >= 2).await;
+    let view = client.cluster().refresh(TopicSelection::All).await.expect("the metadata");
+    let partitions = view.topics[&topic].partitions.iter();
+    let mut replicas = Vec::from_iter(partitions.map(|one| one.replicas.clone()));
+    replicas[1..].sort();
+    assert_eq!(replicas, [nodes(&[1, 2, 3]), nodes(&[1, 2]), nodes(&[1, 3])]);
 }
 
 #[test]

@@ -6,12 +6,14 @@ use std::ops::ControlFlow;
 use clap::Args;
 use client::cluster::Cluster;
 use client::health::{Finding, Severity};
+use client::warnings::Warning;
 use protocol::ids::NodeId;
 
 use super::cause;
 use super::checks::{self, Check};
 use super::snapshot::{ClusterSnapshot, responsive_admin};
 use crate::brokers::BrokerArgs;
+use crate::commands::health_report::sentence;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
 use crate::watch::WatchArgs;
@@ -75,22 +77,24 @@ impl Health {
         // still responds.
         let admin = responsive_admin(cluster).await;
         *cluster = admin.cluster().clone();
+        let mut risks = Vec::new();
         let (causes, mut checks) = match self.can_stop {
             Some(id) => (Vec::new(), checks::can_stop(&admin, NodeId(id)).await?),
             None => {
                 let snapshot = ClusterSnapshot::of(&admin).await?;
+                risks = snapshot.replication_warnings(None);
                 (cause::all(&snapshot), checks::all(&admin, &snapshot).await?)
             }
         };
         checks.sort_by_key(Check::is_ok);
         if !self.quiet {
-            self.output.print(out, &listing(&causes, &checks))?;
+            self.output.print(out, &listing(&causes, &checks, &risks))?;
         }
         Ok((checks.len(), checks.iter().filter(|check| !check.is_ok()).count()))
     }
 }
 
-fn listing(causes: &[Finding], checks: &[Check]) -> Listing {
+fn listing(causes: &[Finding], checks: &[Check], risks: &[Warning]) -> Listing {
     let mut listing = Listing::new(COLUMNS);
     for finding in causes {
         // A warning fails no check, so that the rows agree with the exit code.
@@ -106,6 +110,11 @@ fn listing(causes: &[Finding], checks: &[Check]) -> Listing {
             check.is_ok().into(),
             Some(detail).filter(|detail| !detail.is_empty()).into(),
         ]);
+    }
+    // They come last, so that they do not hide an outage.
+    for risk in risks {
+        let detail = format!("{} {}", sentence(&risk.detail), sentence(&risk.advice));
+        listing.row(["warning".into(), true.into(), detail.into()]);
     }
     listing
 }

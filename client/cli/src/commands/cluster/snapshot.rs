@@ -16,12 +16,13 @@ use client::cluster::{
 use client::connection::Connection;
 use client::error::Error;
 use client::health::{NodeFacts, Replicas, UnavailableBroker, Voter, no_broker_reaches_controller};
+use client::warnings::{Facts, Replication, Topic, Warning};
 use futures::future::{join_all, select_ok};
 use protocol::extension::{ListPeerFailures, PeerFailure};
 use protocol::ids::NodeId;
 use tokio::time::timeout;
 
-use crate::commands::topic::facts::Reassignments;
+use crate::commands::topic::facts::{Reassignments, TopicConfigs};
 
 /// The time after which a broker that does not respond counts as down. A health check must not hang
 /// on such a broker.
@@ -114,6 +115,21 @@ impl ClusterSnapshot {
             controller: self.controller.as_ref().ok().copied().flatten(),
             peer_failures: self.peer_failures.clone(),
         }
+    }
+
+    /// Returns the warnings about the replication of topics. Without their settings, these are only
+    /// about the number of replicas.
+    pub(crate) fn replication_warnings(&self, configs: Option<&TopicConfigs>) -> Vec<Warning> {
+        let mut facts = Facts { brokers: self.broker_count, ..Facts::default() };
+        for topic in self.view.topics.values() {
+            let replicas =
+                topic.partitions.iter().map(|one| self.reassignments.replicas(topic, one));
+            let Some(factor) = replicas.map(Replicas::factor).min() else { continue };
+            let min_in_sync = configs.and_then(|configs| configs.min_in_sync(&topic.name));
+            let replication = Replication { factor, min_in_sync };
+            facts.topics.push(Topic { name: topic.name.to_string(), replication });
+        }
+        facts.warnings()
     }
 
     /// Returns the brokers that are fenced or do not respond.

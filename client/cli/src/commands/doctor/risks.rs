@@ -10,8 +10,7 @@ use std::time::Duration;
 use client::address::Address;
 use client::admin::{Admin, ConfigEntry, Resource};
 use client::cluster::{Broker, ClusterOptions};
-use client::health::Replicas;
-use client::warnings::{Advertised, Certificate, Clock, Facts, Listener, Load, Replication, Topic};
+use client::warnings::{Advertised, Certificate, Clock, Facts, Listener, Load};
 use futures::future::join_all;
 use protocol::ids::NodeId;
 use tokio::time::timeout;
@@ -56,23 +55,11 @@ pub(super) async fn certificate(options: &ClusterOptions, at: &Address) -> Optio
 
 /// Checks the replication of each topic. A single broker has nothing to check.
 pub(super) async fn of_topics(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<Finding> {
-    let brokers = snapshot.broker_count;
-    let topics = &snapshot.view.topics;
-    if brokers < 2 {
+    if snapshot.broker_count < 2 {
         return Vec::new();
     }
-    let configs = TopicConfigs::of(admin, topics.keys()).await.ok();
-    let topics = topics.values().filter_map(|topic| {
-        let replicas =
-            topic.partitions.iter().map(|one| snapshot.reassignments.replicas(topic, one));
-        let factor = replicas.map(Replicas::factor).min()?;
-        let min_in_sync = configs.as_ref().and_then(|configs| configs.min_in_sync(&topic.name));
-        Some(Topic {
-            name: topic.name.to_string(),
-            replication: Replication { factor, min_in_sync },
-        })
-    });
-    let warnings = Facts { brokers, topics: topics.collect(), ..Facts::default() }.warnings();
+    let configs = TopicConfigs::of(admin, snapshot.view.topics.keys()).await.ok();
+    let warnings = snapshot.replication_warnings(configs.as_ref());
     if warnings.is_empty() && configs.is_some() {
         return vec![Finding::ok("replication", "every topic tolerates the loss of a broker")];
     }

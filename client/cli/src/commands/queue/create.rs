@@ -46,7 +46,8 @@ pub struct Create {
     /// Number of partitions; all workers share each one [default: 1]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Number of replicas of each partition [default: the cluster's default.replication.factor]
+    /// Number of replicas of each partition [default: the cluster's default.replication.factor, or
+    /// one on each broker, up to 3]
     #[arg(short, long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Setting of the topic, such as retention.ms=14d; may be given more than once

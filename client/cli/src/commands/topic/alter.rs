@@ -6,8 +6,8 @@ use clap::Args;
 use client::admin::Resource;
 
 use super::add_partitions::grow;
-use super::replicas::replicate;
-use super::{Selection, require, retention};
+use super::replicas::{raise, replicate};
+use super::{Selection, retention};
 use crate::brokers::BrokerArgs;
 use crate::commands::configs;
 use crate::confirm::ConfirmArgs;
@@ -34,6 +34,9 @@ pub struct Alter {
     /// Number of replicas of each partition; the topic stays available while new replicas catch up
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     replicas: Option<u16>,
+    /// Like --replicas, but only adds replicas, and keeps partitions that have more
+    #[arg(long, value_name = "N", conflicts_with = "replicas", value_parser = clap::value_parser!(u16).range(1..))]
+    min_replicas: Option<u16>,
     #[command(flatten)]
     confirm: ConfirmArgs,
     #[command(flatten)]
@@ -43,13 +46,13 @@ pub struct Alter {
 impl Alter {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let changes = configs::changes(&self.configs, &self.unset);
-        if changes.is_empty() && self.partitions.is_none() && self.replicas.is_none() {
+        let changes_replicas = self.replicas.is_some() || self.min_replicas.is_some();
+        if changes.is_empty() && self.partitions.is_none() && !changes_replicas {
             return Err(Failure::usage("no change was given")
                 .advise("use -c KEY=VALUE, --unset KEY, -p N or --replicas N"));
         }
         let admin = self.brokers.admin()?;
-        let topics = self.topics.names(admin.cluster()).await?;
-        let view = require(admin.cluster(), &topics).await?;
+        let (topics, view) = self.topics.existing(admin.cluster()).await?;
         let all = Vec::from_iter(topics.iter().map(|name| Resource::Topic(name.to_string())));
         retention::confirm_loss(&admin, &all, &changes, self.confirm, &self.brokers, out).await?;
         if let Some(first) = all.first() {
@@ -76,6 +79,11 @@ impl Alter {
         if let Some(replicas) = self.replicas {
             outcome.record(
                 replicate(&admin, &topics, usize::from(replicas), self.confirm.dry_run, out).await,
+            );
+        }
+        if let Some(replicas) = self.min_replicas {
+            outcome.record(
+                raise(&admin, &topics, usize::from(replicas), self.confirm.dry_run, out).await,
             );
         }
         outcome.done()

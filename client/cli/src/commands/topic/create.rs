@@ -26,7 +26,8 @@ pub struct Create {
     /// Number of partitions of each topic [default: the cluster's num.partitions]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Number of replicas of each partition [default: the cluster's default.replication.factor]
+    /// Number of replicas of each partition [default: the cluster's default.replication.factor, or
+    /// one on each broker, up to 3]
     #[arg(short, long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Brokers of each partition, the preferred leader first: 1:2,2:1 creates two partitions with

@@ -1,11 +1,13 @@
 //! Selecting topics by name or regular expression.
 
+use std::sync::Arc;
+
 use clap::Args;
 use client::cluster::{Cluster, ClusterView, TopicSelection};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use regex::Regex;
 
-use super::names;
+use super::{names, require};
 use crate::complete;
 use crate::failure::Failure;
 
@@ -39,6 +41,17 @@ impl Selection {
         } else {
             Ok(names)
         }
+    }
+
+    /// Like [`Self::names`], with the topics' metadata. Fails if a topic does not exist.
+    pub(super) async fn existing(
+        &self,
+        cluster: &Cluster,
+    ) -> Result<(Vec<TopicName>, Arc<ClusterView>), Failure> {
+        let names = self.names(cluster).await?;
+        // The matches come from the view, and may be too many to name in one request.
+        let view = if self.regex { cluster.view() } else { require(cluster, &names).await? };
+        Ok((names, view))
     }
 }
 
