@@ -123,7 +123,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions that reject acks=all: {{ $value }}"
+          summary: "Partitions that reject writes: {{ $value }}"
           description: They have fewer in-sync replicas than min.insync.replicas requires.
           runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunderminisr{{ end }}'
 

@@ -146,7 +146,7 @@ async fn of_partitions(admin: &Admin, snapshot: &ClusterSnapshot) -> Option<Find
         <[Check; 3]>::try_from(checks).expect("there are three checks");
     let conditions = [
         (leaders, Severity::Error, "partitions are offline"),
-        (writes, Severity::Error, "partitions reject writes with acks=all"),
+        (writes, Severity::Error, "partitions reject writes"),
         (replicas, Severity::Warning, "partitions are under-replicated"),
     ];
     let (check, severity, statement) = conditions.into_iter().find(|(check, ..)| !check.is_ok())?;

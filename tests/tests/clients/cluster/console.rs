@@ -98,7 +98,7 @@ async fn outages(mut browser: Browser) {
     browser.sees("one-down-events", &fixture, (1, "/events"), events);
 
     fixture.cluster.brokers[1].kill();
-    let majority = r"2 of 3 brokers are down and there is no active controller\. Nothing can be written with acks=all\. .* Start broker 2 or 3\.";
+    let majority = r"2 of 3 brokers are down and there is no active controller\. No write can be acknowledged\. .* Start broker 2 or 3\.";
     browser.sees("two-down", &fixture, (1, "/"), &first(majority));
     fixture.shows(1, "/brokers", r"Broker 1 \S+ rack a up .* Broker 2 \S+ rack b down");
 

@@ -15,15 +15,11 @@ const PREDICATES: [(Condition, &str, &str); 5] = [
         "are offline and reject reads and writes",
     ),
     (Condition::Full, "rejects writes", "reject writes"),
-    (
-        Condition::Stalled,
-        "cannot acknowledge writes with acks=all",
-        "cannot acknowledge writes with acks=all",
-    ),
+    (Condition::Stalled, "cannot acknowledge writes", "cannot acknowledge writes"),
     (
         Condition::BelowMinIsr,
-        "is below min.insync.replicas and rejects writes with acks=all",
-        "are below min.insync.replicas and reject writes with acks=all",
+        "is below min.insync.replicas and rejects writes",
+        "are below min.insync.replicas and reject writes",
     ),
     (
         Condition::UnderReplicated,

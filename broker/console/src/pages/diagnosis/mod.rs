@@ -150,7 +150,7 @@ impl<'a> Diagnosis<'a> {
             let rejecting =
                 snapshot.unhealthy.iter().filter(|one| one.condition.rejects_writes()).count();
             if rejecting == snapshot.partitions && rejecting > 0 {
-                sentences.insert(0, "Nothing can be written with acks=all.".into());
+                sentences.insert(0, "No write can be acknowledged.".into());
             }
         }
         sentences.extend(outage.details);

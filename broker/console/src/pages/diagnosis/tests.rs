@@ -80,11 +80,11 @@ fn the_loss_of_the_majority_says_which_brokers_to_start() {
     snapshot.controller = None;
     (snapshot.members[1].status, snapshot.members[2].status) = (Status::Down, Status::Down);
     add_unhealthy(&mut snapshot, "orders", 4, Condition::Stalled, 2);
-    assert!(!read(&snapshot)[0].contains("Nothing can be written"), "one partition still works");
+    assert!(!read(&snapshot)[0].contains("No write can be"), "one partition still works");
     add_unhealthy(&mut snapshot, "logs", 1, Condition::Offline, 3);
-    let expected = "Critical: 2 of 3 brokers are down and there is no active controller. Nothing can be written with acks=all. \
+    let expected = "Critical: 2 of 3 brokers are down and there is no active controller. No write can be acknowledged. \
         1 partition is offline and rejects reads and writes: logs-0. \
-        4 partitions cannot acknowledge writes with acks=all: orders-0, -1, -2, -3. \
+        4 partitions cannot acknowledge writes: orders-0, -1, -2, -3. \
         No leader can be elected, and topics and settings cannot be changed. \
         Broker 2 (two:9093, rack b) is down. Broker 3 (three:9093, rack c) is down. Start broker 2 or 3. \
         If it is running, check its log and the network. \
@@ -178,7 +178,8 @@ fn a_hanging_transaction_comes_before_a_reassignment_and_hidden_topics_are_only_
 fn partitions_without_a_known_cause_are_still_reported() {
     let mut snapshot = cluster();
     add_unhealthy(&mut snapshot, "orders", 1, Condition::BelowMinIsr, 2);
-    let expected = "Critical: 1 partition is below min.insync.replicas and rejects writes with acks=all: orders-0.";
+    let expected =
+        "Critical: 1 partition is below min.insync.replicas and rejects writes: orders-0.";
     assert!(read(&snapshot).concat().starts_with(expected));
 }
 
