@@ -338,8 +338,6 @@ listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093
 advertised.listeners=PLAINTEXT://one:9092
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@one:9093,2@two:9093,3@three:9093
-default.replication.factor=3
-min.insync.replicas=2
 ";
 
 #[test]

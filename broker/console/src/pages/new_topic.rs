@@ -38,7 +38,7 @@ pub(super) async fn page(context: PageContext) -> Html {
         (context.number("Replication factor", "replicas", 1, &default(config.topics.default_replication_factor)))
         (context.select("Cleanup policy", "cleanup.policy", &POLICIES))
         (context.select("Retention", "retention.ms", &RETENTIONS))
-        (context.lines("Other settings, one on each line (optional)", "settings", 4, "min.insync.replicas=2\nretention.bytes=1073741824"))
+        (context.lines("Other settings, one on each line (optional)", "settings", 4, "max.message.bytes=4194304\nretention.bytes=1073741824"))
         button.primary { "Create topic" }
     };
     // The permission depends on the name, so only the broker can check it.

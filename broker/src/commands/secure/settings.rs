@@ -60,8 +60,6 @@ impl<'a> ClusterSettings<'a> {
         let dir = broker_dir.display();
         let network = self.network(host, node);
         let all = if host.contains(':') { "[::]" } else { "0.0.0.0" };
-        let replicas = hosts.len().min(3);
-        let in_sync = if replicas == 3 { 2 } else { 1 };
         // Controllers authenticate the other nodes by their certificates.
         let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
         let secret = self.encoder_secret.replace('\\', "\\\\");
@@ -75,9 +73,6 @@ impl<'a> ClusterSettings<'a> {
              \n\
              # The console and the metrics require a user with Describe permission on the cluster.\n\
              http.listener=https://{all}:{http_port}\n\
-             \n\
-             default.replication.factor={replicas}\n\
-             min.insync.replicas={in_sync}\n\
              \n\
              ssl.keystore.location={dir}/{host}.pem\n\
              ssl.truststore.location={dir}/ca.pem\n\

@@ -180,6 +180,7 @@ fn coordinator_settings(source: &Source) -> Vec<Finding> {
             .filter(|definition| definition.class == Class::Supported);
         PREFIXES.iter().any(|prefix| key.starts_with(prefix))
             && !key.starts_with("transaction.state.log.")
+            && !is_better_unset(key, value)
             && definition.is_some_and(|definition| definition.default != Some(value.as_str()))
     });
     let findings = findings.map(|(key, value)| {
@@ -205,13 +206,25 @@ fn changed_defaults(source: &Source) -> Vec<Finding> {
 }
 
 /// Returns the broker key that provides the default of a topic key, and Sapwood's own default,
-/// unless that is `value`.
+/// unless that is `value`, or [better](is_better_unset).
 fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
+    if is_better_unset(key, value) {
+        return None;
+    }
     let definition =
         TopicConfig::definition(key).filter(|topic| topic.definition.class == Class::Supported)?;
     let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
     let ours = defaults.into_iter().find(|default| default.name == key)?.value?;
     definition.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
+}
+
+/// Returns whether a setting only repeats what Sapwood derives from the number of brokers, or is
+/// Kafka's default, with which one lost disk loses records.
+fn is_better_unset(key: &str, value: &str) -> bool {
+    matches!(
+        (key, value),
+        ("default.replication.factor", "1" | "3") | ("min.insync.replicas", "1" | "2")
+    )
 }
 
 fn old_formats(source: &Source, method: Method) -> Option<Finding> {
@@ -364,6 +377,18 @@ mod tests {
         source.defaults.insert(setting("max.message.bytes", "1000012"));
         assert_eq!(inherited_settings(&source), []);
         assert_eq!(subjects(&source, Method::Link, Impact::Note), ["max.message.bytes=1000012"]);
+    }
+
+    #[test]
+    fn the_usual_settings_for_replication_are_not_carried_over() {
+        let setting = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        for (factor, in_sync, findings) in [("1", "1", 0), ("3", "2", 0), ("5", "3", 1)] {
+            let mut source = kafka_2_8();
+            source.broker_settings.insert(setting("default.replication.factor", factor));
+            source.inherited.insert(setting("min.insync.replicas", in_sync), vec!["a".to_owned()]);
+            assert_eq!(coordinator_settings(&source).len(), findings);
+            assert_eq!(inherited_settings(&source).len(), findings);
+        }
     }
 
     #[test]

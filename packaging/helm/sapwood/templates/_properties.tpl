@@ -31,9 +31,6 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- $own := dict }}
 {{- include "sapwood.flatten" (list $own "" .Values.config) }}
 {{- $config := dict }}
-{{- if gt (int .Values.controllers) 1 }}
-  {{- $config = dict "default.replication.factor" 3 "min.insync.replicas" 2 }}
-{{- end }}
 {{- if .Values.rackLabel }}
   {{- $_ := set $config "replica.selector.class" "org.apache.kafka.common.replica.RackAwareReplicaSelector" }}
 {{- end }}
