@@ -32,7 +32,8 @@ public final class Shipper {
     public static void main(String[] arguments) throws Exception {
         Shipper shipper = new Shipper(arguments);
         switch (arguments[0]) {
-            case "ship" -> shipper.ship();
+            // The client logs the errors that it retries in any case.
+            case "ship", "ship-verbosely" -> shipper.ship();
             case "read" -> shipper.read();
             case "transact" -> shipper.transact();
             default -> throw new IllegalArgumentException(arguments[0]);

@@ -2,10 +2,13 @@
 
 It runs until STOP_FILE exists, and prints "done NUMBER BEGAN_MS ENDED_MS" for each line that is
 acknowledged (role "ship"), each poll with records ("read") and each commit ("transact").
-Shipper.java does the same. A fatal error ends it with a code other than 0.
+Shipper.java does the same. A fatal error ends it with a code other than 0. The role
+"ship-verbosely" also prints "error: TEXT" for each error that the library retries.
 """
 
+import logging
 import os
+import re
 import sys
 import time
 
@@ -23,8 +26,22 @@ def report(number, began):
     sys.stdout.write(f"done {number} {began} {now_ms()}\n")
 
 
+class RetryLog(logging.Handler):
+    """Prints the errors of produce requests, which only librdkafka's debug log names."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        if found := re.search(r"encountered error: (.*) \(actions", record.getMessage()):
+            sys.stdout.write(f"error: {found[1]}\n")
+
+
 def ship():
-    producer = Producer({"bootstrap.servers": bootstrap, "acks": 1, "client.id": "librdkafka"})
+    settings = {"bootstrap.servers": bootstrap, "acks": 1, "client.id": "librdkafka"}
+    if role == "ship-verbosely":
+        logger = logging.getLogger("librdkafka")
+        logger.setLevel(logging.DEBUG)
+        logger.addHandler(RetryLog())
+        settings |= {"debug": "msg", "logger": logger}
+    producer = Producer(settings)
     errors = []
 
     def on_delivery(number, began):
@@ -85,4 +102,4 @@ def transact():
         time.sleep(0.2)
 
 
-{"ship": ship, "read": read, "transact": transact}[role]()
+{"ship": ship, "ship-verbosely": ship, "read": read, "transact": transact}[role]()

@@ -333,6 +333,10 @@ func main() {
 		endure(os.Args[2], os.Args[3], os.Args[4])
 		return
 	}
+	if os.Args[1] == "ship-verbosely" {
+		shipLines(os.Args[2], os.Args[3], os.Args[4], os.Args[5], os.Args[6])
+		return
+	}
 	p := peer{bootstrap: []string{os.Args[1]}}
 	file, err := os.Open(os.Args[2])
 	if err != nil {

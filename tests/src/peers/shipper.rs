@@ -1,5 +1,6 @@
-//! Java's client and librdkafka with the defaults of a log pipeline: `acks=1`, without idempotence
-//! (`tests/peers/python/shipper.py` and `tests/peers/java/Shipper.java`).
+//! Clients with the defaults of a log pipeline: `acks=1`, without idempotence
+//! (`tests/peers/python/shipper.py`, `tests/peers/java/Shipper.java` and
+//! `tests/peers/sarama/shipper.go`).
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,6 +21,8 @@ pub enum Library {
     Java,
     /// The library of Fluent Bit, rsyslog and most Python programs.
     Librdkafka,
+    /// The library of Filebeat. It has only the role [`Role::ShipVerbosely`].
+    Sarama,
 }
 
 /// The work of a client.
@@ -27,6 +30,8 @@ pub enum Library {
 pub enum Role {
     /// Writes this many numbered lines a second.
     Ship(u32),
+    /// Like [`Role::Ship`], and reports the errors after which it sends a line again.
+    ShipVerbosely(u32),
     /// Reads in a group.
     Read,
     /// Commits one transaction after another.
@@ -63,6 +68,8 @@ pub struct History {
     pub library: Library,
     /// The operations.
     pub operations: Vec<Operation>,
+    /// The errors that it has survived, in its library's words, with their counts.
+    pub errors: BTreeMap<String, usize>,
 }
 
 impl Library {
@@ -71,6 +78,7 @@ impl Library {
         let peer = match self {
             Self::Java => Peer::java("4.4.0", "Shipper")?,
             Self::Librdkafka => Peer::python("confluent-kafka", "shipper.py", &[CONFLUENT_KAFKA])?,
+            Self::Sarama => Peer::go("sarama")?,
         };
         Ok(InstalledClient(self, peer))
     }
@@ -80,6 +88,7 @@ impl Library {
         match self {
             Self::Java => "java",
             Self::Librdkafka => "librdkafka",
+            Self::Sarama => "sarama",
         }
     }
 }
@@ -97,6 +106,7 @@ impl InstalledClient {
         let dir = TempDir::new().context("a directory for the client")?;
         let (role, rate) = match role {
             Role::Ship(rate) => ("ship", rate),
+            Role::ShipVerbosely(rate) => ("ship-verbosely", rate),
             Role::Read => ("read", 0),
             Role::Transact => ("transact", 0),
         };
@@ -111,8 +121,17 @@ impl InstalledClient {
 impl Client {
     /// Waits for its first operation.
     pub fn await_progress(&self) -> Result<()> {
-        let has_any = || operations(&self.child.output()).first().map(drop);
-        wait::until("a client to begin", LIMIT, has_any).with_context(|| self.child.output_tail())
+        self.await_progress_since(0)
+    }
+
+    /// Waits for an operation that ends after this time, in milliseconds since the Unix epoch.
+    pub fn await_progress_since(&self, time_ms: i64) -> Result<()> {
+        let has_progressed = || {
+            let last = self.child.output().lines().rev().find_map(operation)?;
+            (last.ended_ms > time_ms).then_some(())
+        };
+        wait::until_slowly("a client to make progress", LIMIT, has_progressed)
+            .with_context(|| self.child.output_tail())
     }
 
     /// Stops it. Fails if a line was not acknowledged in the end, or if it has had a fatal error.
@@ -120,21 +139,33 @@ impl Client {
         fs::write(self.dir.path().join("stop"), "").context("tell the client to stop")?;
         let status = self.child.wait(LIMIT)?;
         ensure!(status.success(), "{:?} has failed\n{}", self.library, self.child.output_tail());
-        Ok(History { library: self.library, operations: operations(&self.child.output()) })
+        let output = self.child.output();
+        let mut errors = BTreeMap::new();
+        for error in output.lines().filter_map(retried_error) {
+            *errors.entry(error.to_owned()).or_default() += 1;
+        }
+        let operations = output.lines().filter_map(operation).collect();
+        Ok(History { library: self.library, operations, errors })
     }
 }
 
-fn operations(output: &str) -> Vec<Operation> {
-    let parse = |line: &str| {
-        // A message of the library may precede it in the same line.
-        let mut words = line.rsplit_once("done ")?.1.split(' ');
-        Some(Operation {
-            number: words.next()?.parse().ok()?,
-            began_ms: words.next()?.parse().ok()?,
-            ended_ms: words.next()?.parse().ok()?,
-        })
-    };
-    output.lines().filter_map(parse).collect()
+fn operation(line: &str) -> Option<Operation> {
+    // A message of the library may precede it in the same line.
+    let mut words = line.rsplit_once("done ")?.1.split(' ');
+    Some(Operation {
+        number: words.next()?.parse().ok()?,
+        began_ms: words.next()?.parse().ok()?,
+        ended_ms: words.next()?.parse().ok()?,
+    })
+}
+
+/// Returns the error that a line of a client's output reports.
+fn retried_error(line: &str) -> Option<&str> {
+    if let Some(error) = line.strip_prefix("error: ") {
+        return Some(error);
+    }
+    // Java's client logs "retrying (N attempts left). Error: NAME. Error Message: TEXT".
+    line.split_once("attempts left). Error: ")?.1.split('.').next()
 }
 
 impl History {

@@ -115,6 +115,22 @@ impl Properties {
         self.set("log.dirs", &log_dir.display().to_string()).remove("log.dir.usage.max.percent")
     }
 
+    /// Leaves only the keys that say who and where a node of a cluster is.
+    pub fn keep_only_addresses_and_directories(&mut self) {
+        const KEPT: [&str; 8] = [
+            "process.roles",
+            "node.id",
+            "listeners",
+            "controller.listener.names",
+            "controller.quorum.voters",
+            "http.listener",
+            "log.dirs",
+            // It is set only for a directory on this machine's own disk, which may be nearly full.
+            "log.dir.usage.max.percent",
+        ];
+        self.values.retain(|key, _| KEPT.contains(&key.as_str()));
+    }
+
     /// Sets a key.
     pub fn set(&mut self, key: &str, value: &str) -> &mut Self {
         self.values.insert(key.to_owned(), value.to_owned());

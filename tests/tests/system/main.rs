@@ -14,5 +14,6 @@ mod packages;
 mod packages_shipped;
 mod partitions;
 mod readme;
+mod safe_defaults;
 mod secure;
 mod wheel;

@@ -35,14 +35,9 @@ impl Disk {
         let path = dir.join(format!("disk-{}", host.0));
         fs::create_dir(&path).context("create the mount point")?;
         let disk = Self { namespaces: namespaces.clone(), image, path, hangs: false };
-        disk.namespaces.run(|| {
-            File::create(&disk.image)?.set_len(megabytes << 20).context("create the image")?;
-            run_checked(
-                "mkfs.ext4",
-                Command::new("mkfs.ext4").args(["-q", "-F"]).arg(&disk.image),
-                LIMIT,
-            )
-        })?;
+        let created = disk.namespaces.run(|| File::create(&disk.image)?.set_len(megabytes << 20));
+        created.context("create the image")?;
+        disk.format()?;
         disk.mount()?;
         Ok(disk)
     }
@@ -100,9 +95,27 @@ impl Disk {
 
     /// Restores the power. No process may be using the disk.
     pub fn power_on(&self) -> Result<()> {
-        self.namespaces
-            .run(|| run_checked("umount", Command::new("umount").arg(&self.path), LIMIT))?;
+        self.unmount()?;
         self.mount()
+    }
+
+    /// Puts an empty disk in its place. No process may be using the disk.
+    pub fn replace(&self) -> Result<()> {
+        self.unmount()?;
+        self.format()?;
+        self.mount()
+    }
+
+    fn format(&self) -> Result<()> {
+        let mut mkfs = Command::new("mkfs.ext4");
+        mkfs.args(["-q", "-F"]).arg(&self.image);
+        self.namespaces.run(|| run_checked("mkfs.ext4", &mut mkfs, LIMIT)).map(drop)
+    }
+
+    fn unmount(&self) -> Result<()> {
+        let mut umount = Command::new("umount");
+        umount.arg(&self.path);
+        self.namespaces.run(|| run_checked("umount", &mut umount, LIMIT)).map(drop)
     }
 
     fn mount(&self) -> Result<()> {
