@@ -19,6 +19,7 @@ mod ports;
 mod proc_stat;
 mod properties;
 mod ready;
+mod relay;
 mod sapwood;
 pub mod signal;
 mod terminal;
@@ -35,6 +36,7 @@ pub use ports::free_port;
 pub use proc_stat::{cpu_seconds, forget_peak_bytes, peak_bytes, read_bytes, resident_bytes};
 pub use properties::Properties;
 pub use ready::{is_serving, wait_until_serving};
+pub use relay::Relay;
 pub use sapwood::{Environment, Sapwood, binary, build};
 pub use terminal::Terminal;
 

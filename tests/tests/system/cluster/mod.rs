@@ -2,12 +2,15 @@
 
 mod balancing;
 mod disk_warning;
+mod frozen_followers;
 mod identity;
 mod kubernetes;
 mod procedures;
 mod producer_ids;
 mod replicas;
 mod stops;
+mod whole_stops;
+mod writers;
 
 use sapwood_tests::fixtures::cluster::{quorum, run_cli};
 use sapwood_tests::process::{Cluster, wait};
