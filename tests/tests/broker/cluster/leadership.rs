@@ -22,10 +22,10 @@ fn min_acks_makes_a_producer_wait_for_the_replicas_and_a_stopped_broker_is_not_l
     let mut cluster = Cluster::start(3).expect("three brokers");
     await_all_brokers(&cluster);
     let at = cluster.bootstrap();
-    run_sapwood(&at, "topic create quick --replica-assignment 1:2:3 -c min.acks=1")
+    run_sapwood(&at, "topic create safe --replica-assignment 1:2:3 -c min.acks=all")
         .expect("a topic");
-    run_sapwood(&at, "cluster config set min.acks=all").expect("a default");
-    run_sapwood(&at, "topic create safe --replica-assignment 1:2:3").expect("a topic");
+    run_sapwood(&at, "cluster config set min.acks=1").expect("a default");
+    run_sapwood(&at, "topic create quick --replica-assignment 1:2:3").expect("a topic");
     let mut client = RawClient::connect(cluster.brokers[0].address());
     for (topic, acks) in [("safe", "all"), ("quick", "1")] {
         let is_written = || (write(&mut client, topic) == 0).then_some(());

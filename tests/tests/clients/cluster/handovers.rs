@@ -1,5 +1,5 @@
-//! Planned changes of leader neither lose nor duplicate a line that was written with `acks=1`
-//! (docs/decisions/handovers.md).
+//! Planned changes of leader neither lose nor duplicate a line that was written with `acks=1`, even
+//! with `min.acks=1` (docs/decisions/handovers.md).
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -51,7 +51,7 @@ fn ship_through(changes: usize, lines_min: u32) {
     .expect("four brokers");
     await_all_brokers(&cluster);
     let bootstrap = cluster.bootstrap();
-    run_sapwood(&bootstrap, "topic create logs -p 4 -r 3").expect("a topic");
+    run_sapwood(&bootstrap, "topic create logs -p 4 -r 3 -c min.acks=1").expect("a topic");
     let shippers = [Library::Java, Library::Librdkafka].map(|library| {
         let installed = library.install().expect("the client");
         installed.start(Role::Ship(RATE), &bootstrap, "logs", 0).expect("the shipper starts")

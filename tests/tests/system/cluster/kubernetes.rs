@@ -59,7 +59,7 @@ fn stop_while_a_replica_is_out_of_sync(_: &Release, node: &Kubernetes) {
          nft add rule ip cut forward ip saddr $(kubectl get pod sapwood-0 -o jsonpath={.status.podIP}) tcp dport 9091 drop",
     );
     // A follower stays in sync until it misses a record.
-    node.shell(&sapwood("topic create busy --partitions 3"));
+    node.shell(&sapwood("topic create busy --partitions 3 -c min.acks=1"));
     node.shell(&format!(
         "seq 30 | sed 's/.*/&:&/' | {}",
         sapwood("topic produce busy -k : --acks 1")

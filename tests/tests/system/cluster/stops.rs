@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 fn a_leader_whose_successor_hangs_stays_sealed_and_logs_what_is_at_risk() {
     let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     await_all_brokers(&cluster);
-    run_sapwood(&cluster.bootstrap(), "topic create logs --replica-assignment 2:3")
+    run_sapwood(&cluster.bootstrap(), "topic create logs --replica-assignment 2:3 -c min.acks=1")
         .expect("a topic");
     let mut client = RawClient::connect(cluster.brokers[1].address());
     let request = frame(9, &one_record("logs", 300).with_acks(1));
