@@ -1,5 +1,5 @@
-//! Replication: the rule for `acks=all`, and the tagged fields that Sapwood adds to Kafka's Fetch
-//! API. Other software ignores those fields.
+//! Replication: its defaults, the rule for `acks=all`, and the tagged fields that Sapwood adds to
+//! Kafka's Fetch API. Other software ignores those fields.
 //!
 //! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords
 //! depend on. The leader reports whether a producer is waiting for records to reach the disk, and
@@ -14,11 +14,26 @@ use crate::messages::fetch_request::FetchPartition;
 use crate::messages::fetch_response::PartitionData;
 use crate::tags;
 
+/// The number of replicas with which a partition keeps its records, and accepts new ones, after the
+/// loss of any one broker.
+pub const SAFE_REPLICAS: usize = 3;
+
+/// Returns the value of an unset `default.replication.factor` in a cluster of this many brokers.
+pub fn default_replication_factor(brokers: usize) -> usize {
+    brokers.clamp(1, SAFE_REPLICAS)
+}
+
+/// Returns the value of `min.insync.replicas` for a partition with this many replicas. Unset, it
+/// asks for a second copy wherever that still lets one replica fail.
+pub fn effective_min_in_sync(min_insync_replicas: Option<i32>, replicas: usize) -> i32 {
+    min_insync_replicas.unwrap_or(if replicas >= SAFE_REPLICAS { 2 } else { 1 })
+}
+
 /// Returns the number of in-sync replicas that `acks=all` requires: the topic's
 /// `min.insync.replicas`, but at most the number of replicas (KIP-966). Otherwise, a topic with
 /// fewer replicas could never be written to.
-pub fn required_in_sync(min_insync_replicas: i32, replicas: usize) -> usize {
-    usize::try_from(min_insync_replicas).unwrap_or(0).min(replicas)
+pub fn required_in_sync(min_insync_replicas: Option<i32>, replicas: usize) -> usize {
+    usize::try_from(effective_min_in_sync(min_insync_replicas, replicas)).unwrap_or(0).min(replicas)
 }
 
 /// Adds the offsets where the follower's log starts and ends on disk.
@@ -86,6 +101,14 @@ mod tests {
     use crate::messages::fetch_request::FetchTopic;
     use crate::messages::fetch_response::FetchableTopicResponse;
     use crate::messages::{FetchRequest, FetchResponse};
+
+    #[test]
+    fn the_defaults_keep_two_copies_wherever_one_replica_may_still_fail() {
+        assert_eq!([0, 1, 2, 3, 9].map(default_replication_factor), [1, 1, 2, 3, 3]);
+        assert_eq!([1, 2, 3, 5].map(|replicas| required_in_sync(None, replicas)), [1, 1, 2, 2]);
+        assert_eq!([1, 3].map(|replicas| required_in_sync(Some(1), replicas)), [1, 1]);
+        assert_eq!([2, 5].map(|replicas| required_in_sync(Some(3), replicas)), [2, 3]);
+    }
 
     #[test]
     fn the_fields_round_trip_and_are_optional() {

@@ -8,6 +8,7 @@
 //! and groups still show the values that they inherit from it, because clients need them.
 
 use protocol::ConfigSource;
+use protocol::replication::{default_replication_factor, effective_min_in_sync};
 
 use super::definition::{InheritedDefinition, KeyDefinition, Update};
 use super::definitions::{SECTIONS, broker_definitions};
@@ -58,8 +59,8 @@ pub struct DescribedSynonym {
     pub source: ConfigSource,
 }
 
-/// Returns all keys of a topic with these overrides.
-pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
+/// Returns all keys of a topic with these overrides, and this replication factor.
+pub fn topic(layers: &Layers, overrides: &impl Overrides, replicas: usize) -> Vec<Described> {
     let empty_layers = Layers::default();
     let inherits = inherits_retention(overrides);
     let describe = |key: &'static InheritedDefinition| {
@@ -71,7 +72,23 @@ pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
         let own = overrides.value(key.definition.key);
         inherited(layers, &key.definition, key.broker_key, own, ConfigSource::Topic)
     };
-    TOPIC_DEFINITIONS.iter().map(describe).collect()
+    let mut keys: Vec<Described> = TOPIC_DEFINITIONS.iter().map(describe).collect();
+    add_default(
+        &mut keys,
+        "min.insync.replicas",
+        effective_min_in_sync(None, replicas).to_string(),
+    );
+    keys
+}
+
+/// Adds the default of a key whose definition has none, because it depends on the cluster.
+fn add_default(keys: &mut [Described], name: &'static str, default: String) {
+    let key = keys.iter_mut().find(|key| key.name == name).expect("the key is defined");
+    let source = ConfigSource::Default;
+    if key.source == source {
+        key.value = Some(default.clone());
+    }
+    key.synonyms.push(DescribedSynonym { name, value: Some(default), source });
 }
 
 /// Returns all keys of a group with these overrides.
@@ -106,8 +123,9 @@ const THROTTLES: [&str; 3] = [
     "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-/// Returns all keys of this broker, except for the throttles that are not set.
-pub fn broker(layers: &Layers) -> Vec<Described> {
+/// Returns all keys of this broker in a cluster of this many `brokers`, except for the throttles
+/// that are not set.
+pub fn broker(layers: &Layers, brokers: usize) -> Vec<Described> {
     let is_shown = |definition: &&KeyDefinition| {
         !THROTTLES.contains(&definition.key) || layers.get(definition.key).is_some()
     };
@@ -116,7 +134,16 @@ pub fn broker(layers: &Layers) -> Vec<Described> {
         let (value, source) = layers.get(key)?;
         listener_limit(key, value, source)
     });
-    definitions.map(|definition| broker_key(layers, definition)).chain(limits).collect()
+    let mut keys: Vec<Described> =
+        definitions.map(|definition| broker_key(layers, definition)).chain(limits).collect();
+    let default_factor = default_replication_factor(brokers);
+    add_default(&mut keys, "default.replication.factor", default_factor.to_string());
+    // A broker has no replicas to count, so it shows what a new topic gets.
+    let set_factor = layers.get("default.replication.factor");
+    let factor =
+        set_factor.and_then(|(text, _)| text.trim().parse().ok()).unwrap_or(default_factor);
+    add_default(&mut keys, "min.insync.replicas", effective_min_in_sync(None, factor).to_string());
+    keys
 }
 
 /// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are
@@ -305,10 +332,29 @@ mod tests {
     }
 
     #[test]
+    fn the_defaults_of_replication_follow_the_replicas_and_the_brokers() {
+        let shown = |keys, name| {
+            let Described { value, source, .. } = find(keys, name);
+            (value.expect("it has a value"), source == ConfigSource::Default)
+        };
+        let unset = Layers::default();
+        for (count, factor, minimum) in [(1, "1", "1"), (2, "2", "1"), (3, "3", "2"), (5, "3", "2")]
+        {
+            let of_topic = topic(&unset, &Map::new(), count);
+            assert_eq!(shown(of_topic, "min.insync.replicas"), (minimum.into(), true));
+            assert_eq!(shown(broker(&unset, count), "min.insync.replicas"), (minimum.into(), true));
+            let of_broker = shown(broker(&unset, count), "default.replication.factor");
+            assert_eq!(of_broker, (factor.into(), true));
+        }
+        let own = topic(&unset, &map(&[("min.insync.replicas", "1")]), 3);
+        assert_eq!(shown(own, "min.insync.replicas"), ("1".into(), false));
+    }
+
+    #[test]
     fn a_topic_without_overrides_shows_the_defaults_and_their_sources() {
-        let retention = find(topic(&Layers::default(), &Map::new()), "retention.ms");
+        let retention = find(topic(&Layers::default(), &Map::new(), 1), "retention.ms");
         assert_eq!(summary(&retention), "\"604800000\" Default\n  log.retention.hours=168 Default");
-        let segment = find(topic(&Layers::default(), &Map::new()), "segment.bytes");
+        let segment = find(topic(&Layers::default(), &Map::new(), 1), "segment.bytes");
         assert_eq!(
             summary(&segment),
             "\"1073741824\" Default\n  log.segment.bytes=1073741824 Default"
@@ -323,7 +369,7 @@ mod tests {
             &[("log.retention.ms", "2")],
             &[("log.retention.ms", "1")],
         );
-        let retention = find(topic(&layers, &map(&[("retention.ms", "0")])), "retention.ms");
+        let retention = find(topic(&layers, &map(&[("retention.ms", "0")]), 1), "retention.ms");
         assert_eq!(
             summary(&retention),
             "\"0\" Topic\n  retention.ms=0 Topic\n  log.retention.ms=1 Broker\n  \
@@ -335,7 +381,7 @@ mod tests {
     #[test]
     fn hours_in_a_file_are_converted_to_milliseconds_for_a_topic() {
         let layers = layers(&[("log.retention.hours", "1")], &[], &[]);
-        let retention = find(topic(&layers, &Map::new()), "retention.ms");
+        let retention = find(topic(&layers, &Map::new(), 1), "retention.ms");
         assert_eq!(
             summary(&retention),
             "\"3600000\" Static\n  log.retention.hours=1 Static\n  log.retention.hours=168 Default"
@@ -345,23 +391,23 @@ mod tests {
     #[test]
     fn a_broker_shows_every_key_but_no_secrets() {
         let layers = layers(&[("ssl.key.password", "hunter2"), ("num.partitions", "8")], &[], &[]);
-        let secret = find(broker(&layers), "ssl.key.password");
+        let secret = find(broker(&layers, 1), "ssl.key.password");
         assert_eq!(summary(&secret), "\"null\" Static\n  ssl.key.password=null Static");
         assert!(secret.is_sensitive);
-        let partitions = find(broker(&layers), "num.partitions");
+        let partitions = find(broker(&layers, 1), "num.partitions");
         assert_eq!(
             summary(&partitions),
             "\"8\" Static\n  num.partitions=8 Static\n  num.partitions=1 Default"
         );
         assert!(partitions.is_read_only);
-        assert_eq!(broker(&layers).len(), broker_definitions().len() - THROTTLES.len());
+        assert_eq!(broker(&layers, 1).len(), broker_definitions().len() - THROTTLES.len());
     }
 
     #[test]
     fn a_throttle_is_described_only_while_it_is_set() {
         for key in THROTTLES {
-            assert!(broker(&Layers::default()).iter().all(|one| one.name != key), "{key}");
-            let described = find(broker(&layers(&[], &[], &[(key, "5")])), key);
+            assert!(broker(&Layers::default(), 1).iter().all(|one| one.name != key), "{key}");
+            let described = find(broker(&layers(&[], &[], &[(key, "5")]), 1), key);
             assert_eq!(described.value.as_deref(), Some("5"));
         }
     }
@@ -369,7 +415,7 @@ mod tests {
     #[test]
     fn a_broker_key_is_null_if_only_a_synonym_is_set() {
         let layers = layers(&[("log.retention.hours", "24")], &[], &[]);
-        let retention = find(broker(&layers), "log.retention.ms");
+        let retention = find(broker(&layers, 1), "log.retention.ms");
         assert_eq!(summary(&retention), "\"null\" Default");
     }
 
@@ -385,7 +431,7 @@ mod tests {
         let config =
             super::super::broker::BrokerConfig::resolve(&layers).expect("a valid configuration");
         let typed = TopicConfig::resolve(&config, &Map::new());
-        let text = |name| find(topic(&layers, &Map::new()), name).value.expect("a value");
+        let text = |name| find(topic(&layers, &Map::new(), 1), name).value.expect("a value");
         assert_eq!(text("retention.ms"), typed.retention_ms.to_string());
         assert_eq!(text("segment.ms"), typed.segment_ms.to_string());
         assert_eq!(text("flush.ms"), typed.flush_ms.to_string());

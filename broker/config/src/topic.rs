@@ -79,12 +79,13 @@ inherited_keys! {
     /// The zstd compression level, if the broker compresses.
     compression_zstd_level: i32 = "compression.zstd.level", between(-131_072, 22), from("compression.zstd.level", |broker| broker.log.compression_zstd_level);
     /// The minimum number of in-sync replicas for produce requests with `acks=all`. If there are
-    /// fewer, such requests are rejected.
-    min_insync_replicas: i32 = "min.insync.replicas", at_least(1), from("min.insync.replicas", |broker| broker.replication.min_insync_replicas);
+    /// fewer, such requests are rejected. If it is not set, it is 2 for a partition with three or
+    /// more replicas, and otherwise 1. Kafka's default is 1.
+    min_insync_replicas: Option<i32> = "min.insync.replicas", at_least(1), from("min.insync.replicas", |broker| broker.replication.min_insync_replicas);
     /// With `all`, the broker answers produce requests with `acks=1` as it answers those with
     /// `acks=all`, so their records survive a crash or a network failure. With `1`, producers get
-    /// what they ask for. Requests with `acks=0` get no response, so this does not protect them.
-    /// Sapwood-specific.
+    /// what they ask for, as in Kafka. Requests with `acks=0` get no response, so this does not
+    /// protect them. Sapwood-specific.
     min_acks: MinAcks = "min.acks", Check::OneOf(MinAcks::TEXTS), from("min.acks", |broker| broker.replication.min_acks);
     /// If true, a replica that lacks acknowledged records can become the leader if no other one is
     /// available. This trades durability for availability.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use engine::metadata::{Image, Partition};
 use engine::partition::{Offsets, Tier};
 use protocol::ids::{NodeId, TopicPartition};
+use protocol::replication::effective_min_in_sync;
 use server::Broker;
 use server::logs::hosted::HostedPartition;
 use server::telemetry::definitions::*;
@@ -204,8 +205,10 @@ impl Replica {
     /// Returns `None` if the replica is out of service, or its disk hangs.
     fn read(broker: &Broker, hosted: &HostedPartition, known: Option<&Partition>) -> Option<Self> {
         let topics = broker.registry().topics();
-        let min_isr =
-            topics.by_id(hosted.topic_id).map_or(1, |topic| topic.config().min_insync_replicas);
+        let configured =
+            topics.by_id(hosted.topic_id).and_then(|topic| topic.config().min_insync_replicas);
+        let replicas = known.map_or(1, Partition::original_replica_count);
+        let min_isr = effective_min_in_sync(configured, replicas);
         let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
         let write_rate = broker.partitions().write_rate(hosted);
         let partition = broker.partitions().observe(hosted)?;

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use engine::metadata::{self, Image, Topic};
 use protocol::ids::{NodeId, TimestampMs, TopicPartition};
+use protocol::replication::effective_min_in_sync;
 use raft::{QuorumInfo, RaftHost};
 use server::Broker;
 
@@ -197,7 +198,9 @@ impl ClusterSnapshot {
             let leader = partition.leader.and_then(|id| self.member(id)?.report.as_ref());
             let usage = leader.and_then(|report| report.usage.as_ref()?.topics.get(&*topic.name));
             let found = condition::of_leader(partition, index, usage).or_else(|| {
-                condition::of_replicas(partition, || *min_in_sync, |id| self.is_down(id))
+                let min_isr =
+                    || effective_min_in_sync(*min_in_sync, partition.original_replica_count());
+                condition::of_replicas(partition, min_isr, |id| self.is_down(id))
             });
             let Some((condition, blamed)) = found else { continue };
             let id = TopicPartition { topic: topic.name.clone(), partition: index };

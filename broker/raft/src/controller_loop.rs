@@ -350,6 +350,7 @@ impl ControllerLoop {
         let headroom = self.components.headroom;
         let space = LogSpace { free_bytes: self.components.writer.known_free_bytes(), headroom };
         let began = self.deps.platform.clock.now();
+        controller.set_voters(self.quorum.borrow().voters.iter().map(|voter| voter.id));
         let proposal = controller.propose(began, space);
         controller.was_busy(began.instant, self.deps.platform.clock.instant());
         if let Some(proposal) = proposal {

@@ -4,9 +4,13 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::controller::{ApiError, CreateTopics, NewTopic};
+use engine::controller::{
+    ApiError, CreateTopics, CreatedTopic, NewTopic, STILL_FORMING, SubmitError, system_min_in_sync,
+};
 use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
+use protocol::system_topics::SystemTopic;
+use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use crate::context::NodeContext;
@@ -15,6 +19,16 @@ use crate::logs::Partitions;
 /// The maximum time that a response waits for the partitions of a new topic to be opened. That
 /// takes milliseconds. If it takes longer, the client is told to retry.
 const HOSTED_WAIT: Duration = Duration::from_secs(5);
+
+/// The maximum time that a creation on first use waits for the cluster to form. The client's other
+/// requests wait meanwhile, and it asks again.
+const FORMING_WAIT: Duration = Duration::from_secs(5);
+
+/// The interval at which a creation is repeated while the cluster is forming.
+const FORMING_BACKOFF: Duration = Duration::from_millis(100);
+
+/// The outcome for each topic of a request.
+type Outcomes = Vec<Result<CreatedTopic, ApiError>>;
 
 /// The maximum number of topics that a line in the log names.
 const NAMED_MAX: usize = 10;
@@ -37,13 +51,19 @@ impl<'a> TopicCreator<'a> {
     /// Creates missing topics that a client has requested, with the default settings. Returns those
     /// that the controller has refused.
     pub(crate) async fn auto_create(self, names: Vec<TopicName>) -> Vec<(String, ApiError)> {
-        let new_topic = |name: &TopicName| match &**name {
-            TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
-            TopicName::TRANSACTION_STATE => self.transactions_topic(),
-            TopicName::SHARE_GROUP_STATE => self.share_state_topic(),
-            _ => self.plain_topic(name),
-        };
-        let refused = self.create(names.iter().map(new_topic).collect()).await;
+        let mut plain = Vec::new();
+        let mut refused = Vec::new();
+        for name in &names {
+            let Some(topic) = SystemTopic::named(name).filter(|_| name.is_internal()) else {
+                plain.push(self.plain_topic(name));
+                continue;
+            };
+            let outcomes = self.create_system_topic(topic).await;
+            refused.extend(log_outcomes(&[name.to_string()], outcomes));
+        }
+        if !plain.is_empty() {
+            refused.extend(self.create(plain).await);
+        }
         self.await_hosted(names).await;
         refused
     }
@@ -77,121 +97,131 @@ impl<'a> TopicCreator<'a> {
         })
     }
 
-    /// Creates topics, and logs one line for each kind of outcome: a client may ask for thousands
-    /// at once. Returns those that the controller has refused.
+    /// Creates topics, and logs the outcomes. Returns the topics that the controller has refused.
     pub(crate) async fn create(self, topics: Vec<NewTopic>) -> Vec<(String, ApiError)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
-        let outcomes = match self
-            .node
-            .controller
-            .submit(CreateTopics { topics, validate_only: false })
-            .await
-        {
-            Ok(outcomes) => outcomes,
-            Err(error) => {
-                let topics = listed(names.iter());
-                warn!(topics, %error, "cannot create topics on first use");
-                return Vec::new();
+        let request = CreateTopics { topics, validate_only: false };
+        log_outcomes(&names, self.submit(request, FORMING_WAIT).await)
+    }
+
+    /// Submits a request to the controller. While the cluster is forming, repeats it for the topics
+    /// that have to wait, for `wait` at most.
+    pub(crate) async fn submit(
+        self,
+        request: CreateTopics,
+        wait: Duration,
+    ) -> Result<Outcomes, SubmitError> {
+        let deadline = Instant::now() + wait;
+        let mut outcomes = self.node.controller.submit(request.clone()).await?;
+        while Instant::now() < deadline {
+            let mut topics = Vec::new();
+            let mut waiting = Vec::new();
+            for (topic, outcome) in request.topics.iter().zip(&mut outcomes) {
+                if outcome.as_ref().is_err_and(|refusal| refusal.code == STILL_FORMING) {
+                    topics.push(topic.clone());
+                    waiting.push(outcome);
+                }
             }
+            if topics.is_empty() {
+                break;
+            }
+            sleep(FORMING_BACKOFF).await;
+            let repeated = CreateTopics { topics, validate_only: request.validate_only };
+            // An error must not hide the topics that have been created already.
+            let decided = match self.node.controller.submit(repeated).await {
+                Ok(decided) => decided,
+                Err(error) => vec![Err(error.into()); waiting.len()],
+            };
+            for (outcome, decided) in waiting.into_iter().zip(decided) {
+                *outcome = decided;
+            }
+        }
+        Ok(outcomes)
+    }
+
+    /// Creates a system topic with its configured replication factor. A cluster that has formed
+    /// with fewer brokers gets one replica on each, so that a single broker needs no settings.
+    pub(crate) async fn create_system_topic(
+        self,
+        topic: SystemTopic,
+    ) -> Result<Outcomes, SubmitError> {
+        let request = |brokers: i16| CreateTopics {
+            topics: vec![self.system_topic(topic, brokers)],
+            validate_only: false,
         };
-        let mut created = Vec::new();
-        let mut refused = Vec::new();
-        for (name, outcome) in names.iter().zip(outcomes) {
-            match outcome {
-                Ok(_) => created.push(name),
-                // Another client created it first.
-                Err(refusal) if refusal.code == ErrorCode::TopicAlreadyExists => {}
-                Err(refusal) => refused.push((name.clone(), refusal)),
+        let outcomes = self.submit(request(i16::MAX), FORMING_WAIT).await?;
+        if !matches!(&outcomes[..], [Err(refusal)] if refusal.code == ErrorCode::InvalidReplicationFactor)
+        {
+            return Ok(outcomes);
+        }
+        // After the reply, the image has every broker that the controller has counted. Fenced ones
+        // get replicas too, or an outage would leave the topic with a single copy.
+        let brokers = i16::try_from(self.node.image().brokers().len()).unwrap_or(i16::MAX);
+        self.submit(request(brokers.max(1)), FORMING_WAIT).await
+    }
+
+    /// Returns a system topic with at most one replica for each of this many brokers.
+    fn system_topic(self, topic: SystemTopic, brokers: i16) -> NewTopic {
+        let config = self.node.config();
+        let groups = &config.groups;
+        let offsets_factor = groups.offsets_topic_replication_factor.min(brokers);
+        let offsets_bytes = groups.offsets_topic_segment_bytes;
+        let name = topic.name();
+        match topic {
+            SystemTopic::ConsumerOffsets => {
+                let partitions = groups.offsets_topic_num_partitions;
+                self.compacted_topic(name, partitions, offsets_factor, offsets_bytes)
             }
+            // It has few records, but losing one could undo a commit or abort decision.
+            SystemTopic::TransactionState => {
+                let transactions = &config.transactions;
+                let topic = self.compacted_topic(
+                    name,
+                    transactions.transaction_state_log_num_partitions,
+                    transactions.transaction_state_log_replication_factor.min(brokers),
+                    transactions.transaction_state_log_segment_bytes,
+                );
+                with_min_isr(topic, Some(transactions.transaction_state_log_min_isr))
+            }
+            // Its records are changes, so it is never compacted: its coordinators prune it.
+            SystemTopic::ShareGroupState => {
+                let queues = &config.queues;
+                let mut topic = self.compacted_topic(
+                    name,
+                    queues.state_topic_num_partitions,
+                    queues.state_topic_replication_factor.min(brokers),
+                    queues.state_topic_segment_bytes,
+                );
+                topic.configs.retain(|(key, _)| **key != *"cleanup.policy");
+                topic.configs.extend([
+                    set("cleanup.policy", "delete"),
+                    set("retention.ms", "-1"),
+                    set("retention.bytes", "-1"),
+                ]);
+                with_min_isr(topic, Some(queues.state_topic_min_isr.into()))
+            }
+            SystemTopic::Schemas => {
+                let mut topic = self.compacted_topic(name, 1, offsets_factor, offsets_bytes);
+                topic.configs.push(set("unclean.leader.election.enable", "false"));
+                with_min_isr(topic, None)
+            }
+            SystemTopic::ZooKeeper => unreachable!("the ZooKeeper service creates its own topic"),
         }
-        if !created.is_empty() {
-            info!(topics = listed(created.into_iter()), "created topics on first use");
-        }
-        if let Some((_, refusal)) = refused.first() {
-            let topics = listed(refused.iter().map(|(name, _)| name));
-            warn!(topics, %refusal, "cannot create topics on first use");
-        }
-        refused
     }
 
-    /// Returns the topic for committed offsets. It is compacted and kept forever, and has the
-    /// configured number of partitions. Its replication factor is capped at the number of brokers,
-    /// so that a single broker needs no extra settings.
-    fn offsets_topic(self) -> NewTopic {
-        let groups = &self.node.config().groups;
-        let partitions = groups.offsets_topic_num_partitions;
-        let replication_factor = groups.offsets_topic_replication_factor;
-        let segment_bytes = groups.offsets_topic_segment_bytes;
-        self.coordinators_topic(
-            TopicName::CONSUMER_OFFSETS,
-            partitions,
-            replication_factor,
-            segment_bytes,
-        )
-    }
-
-    /// Returns the topic for transaction state. It has few records, but losing one could undo a
-    /// commit or abort decision, so it must be replicated if the cluster has several brokers.
-    fn transactions_topic(self) -> NewTopic {
-        let transactions = &self.node.config().transactions;
-        let topic = self.coordinators_topic(
-            TopicName::TRANSACTION_STATE,
-            transactions.transaction_state_log_num_partitions,
-            transactions.transaction_state_log_replication_factor,
-            transactions.transaction_state_log_segment_bytes,
-        );
-        with_min_isr(topic, transactions.transaction_state_log_min_isr)
-    }
-
-    /// Returns the topic for the state of share groups. Its records are changes, so it is never
-    /// compacted: its coordinators prune it.
-    fn share_state_topic(self) -> NewTopic {
-        let queues = &self.node.config().queues;
-        let mut topic = self.coordinators_topic(
-            TopicName::SHARE_GROUP_STATE,
-            queues.state_topic_num_partitions,
-            queues.state_topic_replication_factor,
-            queues.state_topic_segment_bytes,
-        );
-        topic.configs.retain(|(key, _)| **key != *"cleanup.policy");
-        topic.configs.extend([
-            set("cleanup.policy", "delete"),
-            set("retention.ms", "-1"),
-            set("retention.bytes", "-1"),
-        ]);
-        with_min_isr(topic, queues.state_topic_min_isr.into())
-    }
-
-    /// Returns the topic of the schema registry. It has as many replicas as the committed offsets,
-    /// and one of three may fail.
-    pub(crate) fn schemas_topic(self) -> NewTopic {
-        let groups = &self.node.config().groups;
-        let mut topic = self.coordinators_topic(
-            TopicName::SCHEMAS,
-            1,
-            groups.offsets_topic_replication_factor,
-            groups.offsets_topic_segment_bytes,
-        );
-        topic.configs.push(set("unclean.leader.election.enable", "false"));
-        let min_isr = if topic.replication_factor >= 3 { 2 } else { 1 };
-        with_min_isr(topic, min_isr)
-    }
-
-    fn coordinators_topic(
+    fn compacted_topic(
         self,
         name: &str,
         partitions: i32,
         replication_factor: i16,
         segment_bytes: usize,
     ) -> NewTopic {
-        let brokers =
-            i16::try_from(self.node.image().brokers().active().count()).unwrap_or(i16::MAX);
         // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not
         // fail.
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
             partitions,
-            replication_factor: replication_factor.min(brokers.max(1)),
+            replication_factor,
             configs: vec![
                 set("cleanup.policy", "compact"),
                 set("compression.type", "producer"),
@@ -217,11 +247,45 @@ fn set(key: &str, value: &str) -> (Arc<str>, Option<Arc<str>>) {
     (key.into(), Some(value.into()))
 }
 
-/// Sets `min.insync.replicas`, but not above the replication factor.
-fn with_min_isr(mut topic: NewTopic, min_isr: i32) -> NewTopic {
-    let min_isr = min_isr.min(topic.replication_factor.into());
-    topic.configs.push(set("min.insync.replicas", &min_isr.to_string()));
+/// Sets `min.insync.replicas`, so that the topic does not inherit it.
+fn with_min_isr(mut topic: NewTopic, configured: Option<i32>) -> NewTopic {
+    let replicas = usize::try_from(topic.replication_factor).unwrap_or(1);
+    topic.configs.push(set("min.insync.replicas", &system_min_in_sync(configured, replicas)));
     topic
+}
+
+/// Logs one line for each kind of outcome, because a client may ask for thousands of topics at
+/// once. Returns the topics that the controller has refused.
+fn log_outcomes(
+    names: &[String],
+    outcomes: Result<Outcomes, SubmitError>,
+) -> Vec<(String, ApiError)> {
+    let outcomes = match outcomes {
+        Ok(outcomes) => outcomes,
+        Err(error) => {
+            let topics = listed(names.iter());
+            warn!(topics, %error, "cannot create topics on first use");
+            return Vec::new();
+        }
+    };
+    let mut created = Vec::new();
+    let mut refused = Vec::new();
+    for (name, outcome) in names.iter().zip(outcomes) {
+        match outcome {
+            Ok(_) => created.push(name),
+            // Another client created it first.
+            Err(refusal) if refusal.code == ErrorCode::TopicAlreadyExists => {}
+            Err(refusal) => refused.push((name.clone(), refusal)),
+        }
+    }
+    if !created.is_empty() {
+        info!(topics = listed(created.into_iter()), "created topics on first use");
+    }
+    if let Some((_, refusal)) = refused.first() {
+        let topics = listed(refused.iter().map(|(name, _)| name));
+        warn!(topics, %refusal, "cannot create topics on first use");
+    }
+    refused
 }
 
 /// Formats topics for a log line: the first few names, and a count of the rest.

@@ -2,6 +2,7 @@
 
 use client::warnings::{Certificate, Facts, Listener, Load, Replication, Warning};
 use config::{BrokerConfig, Problem, Severity};
+use protocol::replication::{default_replication_factor, effective_min_in_sync};
 use server::lifecycle::certificate_validity;
 
 /// Returns the warnings for a configuration with which a broker would start.
@@ -19,8 +20,10 @@ pub(super) fn of(config: &BrokerConfig) -> Vec<Problem> {
     // The controllers apply the defaults when they create a topic.
     if config.node.process_roles.controller {
         let count = |value: i32| usize::try_from(value).unwrap_or(1);
-        let factor = count(config.topics.default_replication_factor);
-        let min_in_sync = Some(count(config.replication.min_insync_replicas));
+        let set_factor = config.topics.default_replication_factor;
+        let factor = set_factor.map_or(default_replication_factor(brokers), count);
+        let min_in_sync = effective_min_in_sync(config.replication.min_insync_replicas, factor);
+        let min_in_sync = Some(count(min_in_sync));
         facts.defaults = Some(Replication { factor, min_in_sync });
         let partitions = count(config.topics.num_partitions);
         facts.loads.push(Load {

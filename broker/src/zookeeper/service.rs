@@ -133,18 +133,28 @@ impl Service {
     /// Creates the log's topic, unless it exists. It is replicated like the offsets of groups.
     pub(super) async fn create_log(&self) -> Result<(), Failure> {
         self.protect_log().await?;
-        let image = self.broker.image();
-        if image.topic(LOG_TOPIC).is_some() {
+        if self.broker.image().topic(LOG_TOPIC).is_some() {
             return Ok(());
         }
-        let brokers = i16::try_from(image.brokers().len()).unwrap_or(i16::MAX);
-        let replicas = self.broker.config().groups.offsets_topic_replication_factor.min(brokers);
-        let topic = NewTopic::new(LOG_TOPIC).partitions(1).replicas(replicas);
-        let topics = [NewTopic { configs: log_settings(), ..topic }];
-        match Box::pin(self.admin.create_topics(&topics, false)).await.and_then(all) {
+        // The controller refuses the configured factor as too large only once the cluster has
+        // formed, so the brokers are counted after that.
+        let configured = self.broker.config().groups.offsets_topic_replication_factor;
+        let mut created = self.create_log_with(configured).await;
+        let code = created.as_ref().err().and_then(client::Error::code);
+        if code == Some(protocol::ErrorCode::InvalidReplicationFactor) {
+            let brokers = i16::try_from(self.broker.image().brokers().len()).unwrap_or(i16::MAX);
+            created = self.create_log_with(configured.min(brokers)).await;
+        }
+        match created {
             Err(error) if error.kind() != Kind::AlreadyExists => Err(log_failure(&error)),
             _ => Ok(()),
         }
+    }
+
+    async fn create_log_with(&self, replicas: i16) -> Result<(), client::Error> {
+        let topic = NewTopic::new(LOG_TOPIC).partitions(1).replicas(replicas);
+        let topics = [NewTopic { configs: log_settings(), ..topic }];
+        Box::pin(self.admin.create_topics(&topics, false)).await.and_then(all).map(drop)
     }
 
     /// Restores the settings of the log's topic, if it exists and they differ.

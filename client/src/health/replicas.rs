@@ -60,12 +60,12 @@ impl<'a> Replicas<'a> {
     /// Returns whether too few replicas are in sync for `acks=all`. The replication factor caps
     /// `min_isr` (`min.insync.replicas`).
     pub fn is_under_min_isr(self, min_isr: i32) -> bool {
-        self.in_sync.len() < required_in_sync(min_isr, self.factor())
+        self.in_sync.len() < required_in_sync(Some(min_isr), self.factor())
     }
 
     /// Returns whether `acks=all` needs every replica that is in sync.
     pub fn is_at_min_isr(self, min_isr: i32) -> bool {
-        self.in_sync.len() == required_in_sync(min_isr, self.factor())
+        self.in_sync.len() == required_in_sync(Some(min_isr), self.factor())
     }
 
     /// Returns the worst condition, or `None` if the partition is healthy. Calls `min_isr` only if

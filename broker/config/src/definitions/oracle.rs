@@ -19,11 +19,13 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
         "controller.quorum.auto.join.enable",
         "in Kafka, new controllers must be added as voters manually",
     ),
+    ("default.replication.factor", "Kafka's keeps one copy, however large the cluster is"),
     ("group.share.max.delivery.count.limit", "a group needs no operator to raise its limit"),
     ("group.share.max.record.lock.duration.ms", "a group needs no operator for long jobs"),
     ("listener.security.protocol.map", "the same pairs in another order"),
     ("log.dir", "Kafka's is a temporary directory"),
     ("metric.reporters", "there is no JMX"),
+    ("min.insync.replicas", "Kafka's acknowledges a single copy of a replicated record"),
     ("num.replica.fetchers", "the default here depends on the machine and on the cluster"),
     ("socket.listen.backlog.size", "Kafka's is too low if many clients reconnect after a restart"),
     ("socket.receive.buffer.bytes", "Kafka's slows down fast connections"),
@@ -137,8 +139,8 @@ fn topic_keys_have_the_same_type_as_in_kafka() {
 }
 
 #[test]
-fn a_topic_without_overrides_has_the_same_values_as_in_kafka() {
-    let described = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
+fn a_topic_with_one_replica_and_no_overrides_has_the_same_values_as_in_kafka() {
+    let described = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new(), 1);
     for kafka in of("topic").iter().filter(|kafka| kafka.key != "internal.segment.bytes") {
         let ours = described.iter().find(|ours| ours.name == kafka.key);
         let value = ours.and_then(|ours| ours.value.as_deref());

@@ -13,13 +13,14 @@ section! {
     Replication, "Replication";
 
     /// The minimum number of in-sync replicas for produce requests with `acks=all`. If there are
-    /// fewer, such requests are rejected.
-    min_insync_replicas: i32 = "min.insync.replicas", "1", at_least(1), CLUSTER_WIDE;
+    /// fewer, such requests are rejected. If it is not set, it is 2 for a partition with three or
+    /// more replicas, and otherwise 1. Kafka's default is 1.
+    min_insync_replicas: Option<i32> = "min.insync.replicas", null, at_least(1), CLUSTER_WIDE;
     /// With `all`, the broker answers produce requests with `acks=1` as it answers those with
     /// `acks=all`, so their records survive a crash or a network failure. With `1`, producers get
-    /// what they ask for. Requests with `acks=0` get no response, so this does not protect them.
-    /// Sapwood-specific.
-    min_acks: MinAcks = "min.acks", "1", Check::OneOf(MinAcks::TEXTS), CLUSTER_WIDE;
+    /// what they ask for, as in Kafka. Requests with `acks=0` get no response, so this does not
+    /// protect them. Sapwood-specific.
+    min_acks: MinAcks = "min.acks", "all", Check::OneOf(MinAcks::TEXTS), CLUSTER_WIDE;
 
     /// The time after which a follower that has not caught up with the leader is removed from the
     /// in-sync replicas, in milliseconds.

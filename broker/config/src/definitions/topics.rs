@@ -13,8 +13,9 @@ section! {
     auto_create_topics_enable: bool = "auto.create.topics.enable", "true", Check::Any, READ_ONLY;
     /// The number of partitions of a new topic, if the request does not set it.
     num_partitions: i32 = "num.partitions", "1", at_least(1), READ_ONLY;
-    /// The replication factor of a new topic, if the request does not set it.
-    default_replication_factor: i32 = "default.replication.factor", "1", at_least(1), READ_ONLY;
+    /// The replication factor of a new topic, if the request does not set it. If this key is not
+    /// set either, it is the number of brokers, up to 3. Kafka's default is 1.
+    default_replication_factor: Option<i32> = "default.replication.factor", null, at_least(1), READ_ONLY;
     /// If true, topics can be deleted.
     delete_topic_enable: bool = "delete.topic.enable", "true", Check::Any, READ_ONLY;
     /// The time for which a deleted topic can be undeleted, in milliseconds; 0 erases it at once.

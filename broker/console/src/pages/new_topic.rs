@@ -5,6 +5,7 @@ use client::Error;
 use client::admin::NewTopic;
 use maud::{Html, html};
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::replication::default_replication_factor;
 
 use super::context::PageContext;
 use super::form::{Done, Form};
@@ -32,10 +33,12 @@ pub(super) async fn page(context: PageContext) -> Html {
     let may_see = context.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME);
     let default =
         |number: i32| if may_see { format!("default: {number}") } else { "default".into() };
+    let of_cluster = default_replication_factor(context.broker.image().brokers().len());
+    let replicas = config.topics.default_replication_factor.unwrap_or(of_cluster as i32);
     let controls = html! {
         (context.input("Name", "name", "letters, digits, . _ -"))
         (context.number("Partitions", "partitions", 1, &default(config.topics.num_partitions)))
-        (context.number("Replication factor", "replicas", 1, &default(config.topics.default_replication_factor)))
+        (context.number("Replication factor", "replicas", 1, &default(replicas)))
         (context.select("Cleanup policy", "cleanup.policy", &POLICIES))
         (context.select("Retention", "retention.ms", &RETENTIONS))
         (context.lines("Other settings, one on each line (optional)", "settings", 4, "max.message.bytes=4194304\nretention.bytes=1073741824"))

@@ -7,6 +7,7 @@ use client::warnings::{
 };
 use engine::metadata::ConfigValues;
 use maud::{Html, html};
+use protocol::replication::effective_min_in_sync;
 use server::Broker;
 
 use super::findings::with_code;
@@ -51,8 +52,9 @@ fn facts(broker: &Broker, snapshot: &ClusterSnapshot, viewer: &Viewer) -> Facts 
         let own = image.configs().of_topic(&topic.name);
         let own =
             own.map(|_| broker.partitions().resolve_topic(image, &topic.name).min_insync_replicas);
-        let min_in_sync = usize::try_from(own.unwrap_or(inherited)).ok();
-        let replication = Replication { factor: topic.replication_factor(), min_in_sync };
+        let factor = topic.replication_factor();
+        let min_in_sync = effective_min_in_sync(own.unwrap_or(inherited), factor);
+        let replication = Replication { factor, min_in_sync: usize::try_from(min_in_sync).ok() };
         Topic { name: topic.name.to_string(), replication }
     });
     let hosts =

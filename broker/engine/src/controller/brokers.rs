@@ -114,6 +114,9 @@ impl Controller {
         if let Some(before) = before.as_deref().filter(|before| is_repeated(before, &request)) {
             return Ok(before.epoch);
         }
+        if before.is_none() {
+            self.formation.last_new_broker = Some(now.instant);
+        }
         let log_dirs = request.log_dirs.clone();
         let id = request.id;
         let epoch = draft.image().brokers().last_epoch() + 1;
@@ -187,6 +190,7 @@ impl Controller {
         draft.add(RemoveBrokerRecord { id });
         update_leaders(ClusterEvent::StatusChanged(id), draft);
         self.sessions.forget(id);
+        self.formation.removed.insert(id);
         Ok(())
     }
 

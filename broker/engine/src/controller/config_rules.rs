@@ -58,8 +58,8 @@ pub struct TopicRules {
     /// `unclean.leader.election.enable`: true if a replica that lacks acknowledged records may lead
     /// as a last resort.
     pub allows_unclean: bool,
-    /// `min.insync.replicas`.
-    pub min_insync_replicas: i32,
+    /// `min.insync.replicas`, if it is set.
+    pub min_insync_replicas: Option<i32>,
     /// `deletion.protection`: true if the topic must not be deleted.
     pub is_protected: bool,
     /// `remote.storage.enable`: true if the topic may have records that only the object store has.
@@ -90,7 +90,7 @@ impl ConfigRules for AnyConfig {
             values.get("min.insync.replicas").and_then(|value| value.parse().ok());
         TopicRules {
             allows_unclean: is_set("unclean.leader.election.enable"),
-            min_insync_replicas: min_insync_replicas.unwrap_or(1),
+            min_insync_replicas,
             is_protected: is_set("deletion.protection"),
             is_tiered: is_set("remote.storage.enable"),
             deletes_on_disable: is_set("remote.log.delete.on.disable"),

@@ -106,6 +106,7 @@ impl Controller {
             switch_offsets: Vec::new(),
             stopped: None,
         };
+        let formed = self.check_formed(now, draft.image());
         let mut copied = CopiedTopics::default();
         let mut total = 0;
         for source in &request.topics {
@@ -116,7 +117,7 @@ impl Controller {
                         self.update_copy(&request.link, source, &topic, &mut total, draft)
                     }
                     None => self
-                        .create_copy(source, &template, chosen_factor, &mut total, draft)
+                        .create_copy(source, &template, chosen_factor, &formed, &mut total, draft)
                         .map(|()| true),
                 });
             match is_copy {
@@ -138,6 +139,7 @@ impl Controller {
         source: &SourceTopic,
         template: &LinkedTopic,
         chosen_factor: Option<i16>,
+        formed: &Result<(), ApiError>,
         total: &mut usize,
         draft: &mut Draft,
     ) -> Result<(), ApiError> {
@@ -150,6 +152,9 @@ impl Controller {
         self.check_partitions_per_request(wanted)?;
         *total = wanted;
         let brokers = i16::try_from(draft.image().brokers().len()).unwrap_or(i16::MAX);
+        if chosen_factor.is_none() && source.replication_factor > brokers {
+            formed.clone()?;
+        }
         let topic = NewTopic {
             name: source.name.to_string(),
             id,
@@ -159,7 +164,7 @@ impl Controller {
             assignments: Vec::new(),
             configs: Vec::new(),
         };
-        self.create_topic(topic, draft)?;
+        self.create_topic(topic, formed, draft)?;
         let topic = LinkedTopic { source_id: source.source_id, ..template.clone() };
         draft.add(LinkedTopicRecord { topic_id: id, topic });
         Ok(())

@@ -42,6 +42,7 @@ mod elections;
 mod eligible;
 mod failures;
 mod features;
+mod formation;
 mod handovers;
 mod leaders;
 mod link_copies;
@@ -58,6 +59,7 @@ mod schemas;
 pub mod sessions;
 mod stalled_fetches;
 mod submit_error;
+mod system_topics;
 mod tokens;
 mod topics;
 
@@ -85,6 +87,7 @@ pub use deletions::{
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{Condition, ReplicaConditions, ReplicasLost};
 pub use features::{Bootstrap, FeatureUpdate, UpdateFeatures, has_foreign_state_topic};
+pub use formation::{ControllerOnly, STILL_FORMING};
 pub use handovers::{CompleteHandovers, SealedPartition};
 pub use link_copies::{
     CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic, is_local_key, is_tiering_key,
@@ -102,6 +105,7 @@ pub use remote::{BeginBackup, ClaimBackups, RemoteProposal, ReportDamage, Update
 pub use request::{Reply, Request, TypedRequest};
 pub use schemas::{check_not_registry_topic, schemas_topic_problem};
 pub use submit_error::SubmitError;
+pub use system_topics::system_min_in_sync;
 pub use tokens::{ChangeToken, TokenChange};
 pub use topics::{CreateTopics, CreatedTopic, NewTopic};
 
@@ -120,8 +124,10 @@ pub struct Options {
     pub local: Option<NodeId>,
     /// `num.partitions`: the default number of partitions of a new topic. At least 1.
     pub partitions_default: i32,
-    /// `default.replication.factor`: the default replication factor of a new topic. At least 1.
-    pub replication_factor_default: i16,
+    /// `default.replication.factor`, if it is set. At least 1.
+    pub replication_factor_default: Option<i16>,
+    /// The number of controllers that the configuration lists.
+    pub configured_controllers: usize,
     /// `offsets.topic.replication.factor`: the replication factor of `__consumer_offsets` once
     /// there are enough brokers.
     pub offsets_replication_factor: i16,
@@ -129,6 +135,10 @@ pub struct Options {
     pub transactions_replication_factor: i16,
     /// The same for `__share_group_state`: `share.coordinator.state.topic.replication.factor`.
     pub share_state_replication_factor: i16,
+    /// `transaction.state.log.min.isr`.
+    pub transactions_min_in_sync: i32,
+    /// `share.coordinator.state.topic.min.isr`.
+    pub share_state_min_in_sync: i32,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
     /// The maximum number of partitions that one request may create; 10,000 in Kafka.
@@ -151,10 +161,13 @@ impl Default for Options {
         Self {
             local: None,
             partitions_default: 1,
-            replication_factor_default: 1,
+            replication_factor_default: None,
+            configured_controllers: 0,
             offsets_replication_factor: 1,
             transactions_replication_factor: 1,
             share_state_replication_factor: 1,
+            transactions_min_in_sync: 2,
+            share_state_min_in_sync: 2,
             delete_topics: true,
             partitions_per_request_max: 10_000,
             tokens_per_owner_max: 1_000,
@@ -175,6 +188,7 @@ pub struct Controller {
     sessions: Sessions,
     unreachable: reachability::Reports,
     cordons: cordons::Reports,
+    formation: formation::Formation,
     conditions: failures::Conditions,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     postponed_reassignments: BTreeSet<(TopicId, PartitionIndex)>,
@@ -214,6 +228,7 @@ impl Controller {
             sessions,
             unreachable: reachability::Reports::default(),
             cordons: cordons::Reports::default(),
+            formation: formation::Formation::default(),
             conditions: failures::Conditions::default(),
             postponed_reassignments: BTreeSet::new(),
             balance_at: None,
@@ -227,6 +242,12 @@ impl Controller {
     pub fn with_previous_controller(mut self, node: NodeId, last_contact: Instant) -> Self {
         self.sessions.set_previous_controller(node, last_contact);
         self
+    }
+
+    /// Records the current voters of the metadata quorum.
+    pub fn set_voters(&mut self, voters: impl IntoIterator<Item = NodeId>) {
+        self.formation.voters.clear();
+        self.formation.voters.extend(voters);
     }
 
     /// Returns the working state: the committed image with all later decisions.

@@ -26,7 +26,6 @@ use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex};
-use protocol::system_topics::SystemTopic;
 
 use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
@@ -122,54 +121,6 @@ impl Controller {
             Ok(())
         })
     }
-
-    /// Adds replicas to the system topics if they were created when the cluster had too few
-    /// brokers. Otherwise a cluster that started with one broker would lose its offsets,
-    /// transactions and schemas with that broker.
-    pub(super) fn grow_system_topics(&self, draft: &mut Draft) {
-        let cordoned = self.cordoned(draft);
-        for topic in SystemTopic::ALL {
-            let factor = match topic {
-                // Until the takeover, the replicas are the choice of another registry or of a link.
-                SystemTopic::Schemas if !draft.image().is_registry_topic(topic.name()) => continue,
-                SystemTopic::ConsumerOffsets | SystemTopic::Schemas | SystemTopic::ZooKeeper => {
-                    self.options.offsets_replication_factor
-                }
-                SystemTopic::TransactionState => self.options.transactions_replication_factor,
-                SystemTopic::ShareGroupState => self.options.share_state_replication_factor,
-            };
-            grow(topic.name(), factor, &cordoned, draft);
-        }
-    }
-}
-
-/// Raises the replication factor of a topic's partitions to `factor`, or to the number of live
-/// brokers. Cordoned brokers come last.
-fn grow(topic: &str, factor: i16, cordoned: &BTreeSet<NodeId>, draft: &mut Draft) {
-    let image = draft.image().clone();
-    let alive: Vec<NodeId> =
-        image.brokers().iter().filter(|broker| broker.may_lead()).map(|broker| broker.id).collect();
-    let wanted = usize::try_from(factor).unwrap_or(1).min(alive.len());
-    let Some(topic) = image.topic(topic).filter(|_| !alive.is_empty()) else { return };
-    for (index, partition) in topic.numbered() {
-        let current = &partition.replicas;
-        if current.len() >= wanted || !partition.reassignment.removing.is_empty() {
-            continue;
-        }
-        // A reassignment cannot name an unregistered broker, so a live one replaces it.
-        let is_registered = |id: &NodeId| image.brokers().get(*id).is_some();
-        let current: Vec<NodeId> = current.iter().copied().filter(is_registered).collect();
-        // Each partition starts with a different broker, which spreads the replicas evenly.
-        let first = usize::try_from(index.get()).unwrap_or(0) % alive.len();
-        let mut candidates = [&alive[first..], &alive[..first]].concat();
-        candidates.sort_by_key(|id| cordoned.contains(id));
-        let more =
-            candidates.into_iter().filter(|id| !current.contains(id)).take(wanted - current.len());
-        let replicas = Some(current.iter().copied().chain(more).collect());
-        let topic = topic.name.to_string();
-        let grown = reassign(Reassign { topic, partition: index, replicas }, draft);
-        debug_assert_eq!(grown, Ok(()), "adding replicas on live brokers is valid");
-    }
 }
 
 /// Rejects a reassignment that adds a replica on a cordoned broker.
@@ -205,7 +156,7 @@ fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), ApiError> {
     }
 }
 
-fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
+pub(super) fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), ApiError> {
     let Reassign { topic: name, partition: index, replicas } = request;
     let topic = topics::find(&TopicRef::Name(name.clone()), draft)?.id;
     let Some((name, partition)) = &draft.partition(topic, index) else {

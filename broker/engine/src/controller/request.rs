@@ -15,11 +15,11 @@ use super::{BeginBackup, ClaimBackups, CompleteHandovers, ReportDamage, UpdateRe
 use super::{
     Controller, Draft, completion, deletions, eligible, handovers, link_copies, links, remote,
 };
+use super::{ControllerOnly, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use super::{
     CopiedTopics, CopyItems, CopyTopics, CorrectDeletionTimes, DropTrashedReplicas,
     FinishUndeletes, PurgeTopics, RestoreTopic, StoreMissedMarkers, TrashTopics,
 };
-use super::{FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, SwitchLink};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -129,6 +129,8 @@ numbered! {
     46: CompleteHandovers => Result<(), ApiError>;
     /// A broker has found objects in the store damaged, or intact again.
     47: ReportDamage => Result<(), ApiError>;
+    /// A controller will not register as a broker.
+    48: ControllerOnly => ();
 }
 
 impl Request {
@@ -150,6 +152,7 @@ impl Request {
             | Self::BrokerGone(_)
             | Self::BrokersUnreachable(_)
             | Self::BrokerCordoned(_)
+            | Self::ControllerOnly(_)
             | Self::ReplicaConditions(_)
             | Self::ReplicasLost(_)
             | Self::CompleteHandovers(_)
@@ -202,7 +205,7 @@ impl Controller {
         dispatch! {
             request;
             Bootstrap(request) => self.bootstrap(request, draft),
-            CreateTopics(request) => self.create_topics(request, draft),
+            CreateTopics(request) => self.create_topics(now, request, draft),
             DeleteTopics(request) => self.delete_topics(&request.topics, None, draft),
             TrashTopics(request) => self.delete_topics(&request.topics, Some(&request), draft),
             RestoreTopic(request) => deletions::restore(&request, draft),
@@ -223,6 +226,7 @@ impl Controller {
             BrokerGone(gone) => self.fence_dead_broker(gone, draft),
             BrokersUnreachable(report) => self.record_unreachable(now, report),
             BrokerCordoned(request) => self.record_cordoned(request),
+            ControllerOnly(report) => self.record_controller_only(report),
             BalanceReplicas(request) => self.balance(request, draft),
             ReplicaConditions(request) => self.record_conditions(now, request, draft),
             CompleteHandovers(request) => handovers::complete(&request, draft),

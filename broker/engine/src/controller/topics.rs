@@ -1,16 +1,19 @@
 //! The creation of topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
+use protocol::replication::default_replication_factor;
+use protocol::system_topics::SystemTopic;
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
 use super::{
     ApiError, Controller, Duplicates, KeyValue, assignment, cordons, leaders, placement, quotas,
 };
+use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
     Brokers, ConfigResource, METADATA_TOPIC, PartitionRecord, RemoveTopicRecord, Topic,
@@ -78,6 +81,7 @@ structs! {
 impl Controller {
     pub(super) fn create_topics(
         &self,
+        now: Now,
         request: CreateTopics,
         draft: &mut Draft,
     ) -> Vec<Result<CreatedTopic, ApiError>> {
@@ -85,24 +89,30 @@ impl Controller {
         if let Err(refusal) = self.check_total(&topics) {
             return topics.iter().map(|_| Err(refusal.clone())).collect();
         }
+        let formed = self.check_formed(now, draft.image());
         let duplicates = Duplicates::among(topics.iter().map(|topic| &topic.name));
         draft
             .attempt(validate_only, |draft| {
                 let create = |topic: NewTopic| {
                     duplicates.check(&topic.name, || format!("topic {:?}", topic.name))?;
-                    draft.attempt(false, |draft| self.create_topic(topic, draft))
+                    draft.attempt(false, |draft| self.create_topic(topic, &formed, draft))
                 };
                 Ok::<_, ApiError>(topics.into_iter().map(create).collect())
             })
             .unwrap_or_default()
     }
 
+    /// Creates a topic. `formed` is the result of [`Self::check_formed`].
     pub(super) fn create_topic(
         &self,
         topic: NewTopic,
+        formed: &Result<(), ApiError>,
         draft: &mut Draft,
     ) -> Result<CreatedTopic, ApiError> {
         let name = check_new_name(&topic.name, draft)?;
+        if self.depends_on_broker_count(&topic, draft) {
+            formed.clone()?;
+        }
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
         let replication_factor = assignments.first().map_or(0, |replicas| replicas.len() as i16);
@@ -119,6 +129,22 @@ impl Controller {
         Ok(CreatedTopic { name, id: topic.id, partitions, replication_factor })
     }
 
+    /// Returns whether a topic would get more replicas if more brokers were registered.
+    fn depends_on_broker_count(&self, topic: &NewTopic, draft: &Draft) -> bool {
+        if !topic.assignments.is_empty() {
+            return false;
+        }
+        match usize::try_from(topic.replication_factor) {
+            // If a system topic is refused as too large, its broker asks for fewer replicas.
+            Ok(factor) => {
+                SystemTopic::named(&topic.name).is_some() && factor > draft.image().brokers().len()
+            }
+            Err(_) => {
+                topic.replication_factor == -1 && self.options.replication_factor_default.is_none()
+            }
+        }
+    }
+
     /// Returns the replicas of each partition of a new topic, chosen by the request or by the
     /// controller.
     fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, ApiError> {
@@ -127,7 +153,8 @@ impl Controller {
             let assignments = manual_assignment(topic, draft.image().brokers())?;
             return cordons::check(assignments.iter().flatten(), &cordoned).map(|()| assignments);
         }
-        let replication_factor = self.replication_factor(topic.replication_factor)?;
+        let replication_factor =
+            self.replication_factor(topic.replication_factor, &cordoned, draft)?;
         let partitions = self.partitions(topic.partitions)?;
         let is_internal = TopicName::new(&topic.name).is_ok_and(|name| name.is_internal());
         let first = PartitionIndex(0);
@@ -154,9 +181,14 @@ impl Controller {
         }
     }
 
-    fn replication_factor(&self, requested: i16) -> Result<usize, ApiError> {
+    fn replication_factor(
+        &self,
+        requested: i16,
+        cordoned: &BTreeSet<NodeId>,
+        draft: &Draft,
+    ) -> Result<usize, ApiError> {
         match requested {
-            -1 => Ok(self.options.replication_factor_default.max(1) as usize),
+            -1 => Ok(self.default_factor(cordoned, draft)),
             1.. => Ok(requested as usize),
             _ => Err(ApiError::new(
                 ErrorCode::InvalidReplicationFactor,
@@ -165,6 +197,16 @@ impl Controller {
                 ),
             )),
         }
+    }
+
+    fn default_factor(&self, cordoned: &BTreeSet<NodeId>, draft: &Draft) -> usize {
+        if let Some(factor) = self.options.replication_factor_default {
+            return factor.max(1) as usize;
+        }
+        // Fenced brokers count, or a topic would keep the replicas of an outage. A cordoned one is
+        // about to leave, but that is no reason to keep a single copy.
+        let registered = draft.image().brokers().len();
+        default_replication_factor((registered - cordoned.len()).max(registered.min(2)))
     }
 
     /// Limits the partitions that a request creates, and so the size of its batch of records.

@@ -294,7 +294,12 @@ impl<W: Waiter> Partition<W> {
     /// A replica on a full disk leaves the ISR, so records are deleted only if too few others would
     /// remain. A replica that is down counts as having free space, or else a restart could cost
     /// records. The exception is that every in-sync replica is under pressure.
-    pub fn record_pressure(&mut self, replica: NodeId, min_in_sync: i32, now: Instant) -> bool {
+    pub fn record_pressure(
+        &mut self,
+        replica: NodeId,
+        min_in_sync: Option<i32>,
+        now: Instant,
+    ) -> bool {
         self.pressures.retain(|pressure| now.since(pressure.last_report) < REPORT_PAUSE_MAX);
         let mut first_report = now;
         if let Some(index) = self.pressures.iter().position(|pressure| pressure.replica == replica)

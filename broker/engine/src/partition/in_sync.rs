@@ -98,7 +98,7 @@ impl<W: Waiter> Partition<W> {
     /// Members of the ISR come first, so that it does not change back and forth.
     pub fn needed_followers(
         &self,
-        min_insync_replicas: i32,
+        min_insync_replicas: Option<i32>,
         is_read_only: impl Fn(NodeId) -> bool,
     ) -> Vec<NodeId> {
         let Ok(leader) = self.leader() else { return Vec::new() };

@@ -159,18 +159,18 @@ impl Leader {
     }
 
     /// Returns the minimum size of the ISR for this `min.insync.replicas`.
-    pub(super) fn required_in_sync(&self, min_insync_replicas: i32) -> usize {
+    pub(super) fn required_in_sync(&self, min_insync_replicas: Option<i32>) -> usize {
         required_in_sync(min_insync_replicas, self.original_replica_count)
     }
 
     /// Returns whether enough replicas are in sync for this `min.insync.replicas`.
-    pub fn has_enough_in_sync(&self, min_insync_replicas: i32) -> bool {
+    pub fn has_enough_in_sync(&self, min_insync_replicas: Option<i32>) -> bool {
         let required = self.required_in_sync(min_insync_replicas);
         self.replicas.in_sync().len() >= required && self.eligible.is_empty()
     }
 
     /// Returns the number of replicas that `acks=all` can do without.
-    pub(super) fn spare_replicas(&self, min_insync_replicas: i32) -> usize {
+    pub(super) fn spare_replicas(&self, min_insync_replicas: Option<i32>) -> usize {
         self.original_replica_count
             .saturating_sub(self.required_in_sync(min_insync_replicas).max(1))
     }
@@ -179,7 +179,7 @@ impl Leader {
     /// unreachable replicas.
     pub fn can_acknowledge(
         &self,
-        min_insync_replicas: i32,
+        min_insync_replicas: Option<i32>,
         unreachable: &UnreachableNodes,
     ) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(unreachable);
@@ -323,9 +323,11 @@ mod tests {
     #[test]
     fn min_insync_replicas_is_limited_to_the_number_of_replicas() {
         let two_of_three = leader(0, 3, 2);
-        assert!(two_of_three.has_enough_in_sync(2) && !two_of_three.has_enough_in_sync(3));
-        assert!(!two_of_three.has_enough_in_sync(4), "the third replica is not in sync");
-        assert!(leader(0, 1, 1).has_enough_in_sync(2));
+        assert!(
+            two_of_three.has_enough_in_sync(Some(2)) && !two_of_three.has_enough_in_sync(Some(3))
+        );
+        assert!(!two_of_three.has_enough_in_sync(Some(4)), "the third replica is not in sync");
+        assert!(leader(0, 1, 1).has_enough_in_sync(Some(2)));
     }
 
     #[test]
@@ -334,7 +336,7 @@ mod tests {
         assert_eq!(leader.high_watermark(Offset(5), Offset(9)), Offset(9));
         leader.eligible = vec![NodeId(2)];
         assert_eq!(leader.high_watermark(Offset(5), Offset(9)), Offset(5));
-        assert!(!leader.has_enough_in_sync(1));
+        assert!(!leader.has_enough_in_sync(Some(1)));
     }
 
     /// Found in simulation: a replica had not synced a commit, but the coordinator confirmed the

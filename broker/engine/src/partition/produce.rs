@@ -35,7 +35,7 @@ use super::{AppendError, Leader, Offsets, Partition, UnreachableNodes, Waiter, W
 #[derive(Debug)]
 pub struct AcksAll<W> {
     /// The topic's `min.insync.replicas`.
-    pub min_insync_replicas: i32,
+    pub min_insync_replicas: Option<i32>,
     /// The nodes that are currently unreachable.
     pub unreachable: UnreachableNodes,
     /// Woken when [`Partition::produce_result`] may have a result.
@@ -65,7 +65,7 @@ pub struct AwaitedAck {
     /// The producer and its first sequence, if the producer is idempotent.
     first: Option<deferred::FirstSequence>,
     /// The topic's `min.insync.replicas`.
-    min_insync_replicas: i32,
+    min_insync_replicas: Option<i32>,
 }
 
 /// The reason why nothing was appended.
@@ -306,7 +306,7 @@ mod tests {
         epoch: LeaderEpoch(4),
         end: Offset(9),
         first: None,
-        min_insync_replicas: 2,
+        min_insync_replicas: Some(2),
     };
 
     #[test]
@@ -346,12 +346,18 @@ mod tests {
             ..UnreachableNodes::default()
         };
         assert!(
-            leader.can_acknowledge(2, &unreachable(&[], true)),
+            leader.can_acknowledge(Some(2), &unreachable(&[], true)),
             "the controllers are not needed"
         );
-        assert!(leader.can_acknowledge(2, &unreachable(&[3], false)), "3 leaves the ISR");
-        assert!(!leader.can_acknowledge(2, &unreachable(&[3], true)), "3 cannot leave the ISR");
-        assert!(!leader.can_acknowledge(2, &unreachable(&[2, 3], false)), "only 1 would remain");
-        assert!(leader.can_acknowledge(1, &unreachable(&[2, 3], false)));
+        assert!(leader.can_acknowledge(Some(2), &unreachable(&[3], false)), "3 leaves the ISR");
+        assert!(
+            !leader.can_acknowledge(Some(2), &unreachable(&[3], true)),
+            "3 cannot leave the ISR"
+        );
+        assert!(
+            !leader.can_acknowledge(Some(2), &unreachable(&[2, 3], false)),
+            "only 1 would remain"
+        );
+        assert!(leader.can_acknowledge(Some(1), &unreachable(&[2, 3], false)));
     }
 }

@@ -276,7 +276,7 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let produce = |partition: &mut Partition<Woken>, sequence| {
         let unreachable = UnreachableNodes::default();
         let waiter = Woken::default();
-        let all = AcksAll { min_insync_replicas: 1, unreachable, waiter };
+        let all = AcksAll { min_insync_replicas: Some(1), unreachable, waiter };
         let origin = Origin::Client { verified: false };
         let produced = partition.produce(numbered(sequence), now, origin, Some(all));
         produced.map(|produced| produced.awaited)
@@ -403,7 +403,7 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let batch = batch.build(Offset::ZERO).expect("a batch");
     let unreachable = UnreachableNodes::default();
     let waiter = Woken::default();
-    let all = AcksAll { min_insync_replicas: 1, unreachable, waiter };
+    let all = AcksAll { min_insync_replicas: Some(1), unreachable, waiter };
     let origin = Origin::Client { verified: false };
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));
     let awaited = produced.expect("appended").awaited.expect("it waits for the replicas");

@@ -1,6 +1,6 @@
 //! Forwards changes to the controller, and converts its decisions for the response.
 
-use engine::controller::{ApiError, TypedRequest};
+use engine::controller::{ApiError, SubmitError, TypedRequest};
 use protocol::StrBytes;
 
 use crate::Broker;
@@ -15,14 +15,21 @@ pub(super) async fn decide<T, A, R>(
 where
     A: TypedRequest<Reply = Vec<Result<R, ApiError>>>,
 {
+    decide_with(requested, |items| broker.node.controller.submit(to_request(items))).await
+}
+
+/// Like [`decide`], but calls `submit` to reach the controller.
+pub(super) async fn decide_with<T, R, F>(
+    requested: Vec<Result<T, ApiError>>,
+    submit: impl FnOnce(Vec<T>) -> F,
+) -> Vec<Result<R, ApiError>>
+where
+    F: Future<Output = Result<Vec<Result<R, ApiError>>, SubmitError>>,
+{
     let refused: Vec<Option<ApiError>> =
         requested.iter().map(|item| item.as_ref().err().cloned()).collect();
     let left: Vec<T> = requested.into_iter().flatten().collect();
-    let decided = if left.is_empty() {
-        Ok(Vec::new())
-    } else {
-        broker.node.controller.submit(to_request(left)).await
-    };
+    let decided = if left.is_empty() { Ok(Vec::new()) } else { submit(left).await };
     let mut decided = decided.map(Vec::into_iter).map_err(ApiError::from);
     let outcome = |refused| match (refused, &mut decided) {
         (Some(refusal), _) => Err(refusal),

@@ -25,7 +25,7 @@ use super::quorum::{
     NodeIdentity, addresses, check_bootstrap, configured_controllers, initial_voters, join_quorum,
 };
 use super::reconciler::Reconciler;
-use super::registration::{register, registration};
+use super::registration::{register, registration, report_role};
 use super::shutdown;
 use crate::Broker;
 use crate::access::{self, audit_writer};
@@ -227,6 +227,8 @@ impl Node {
         if let Some((registration, _)) = registration {
             let run = heartbeats::run(Arc::clone(broker), registration, serves.subscribe());
             tasks.spawn_critical("the broker's heartbeats", run);
+        } else {
+            tasks.spawn_critical("the report of the node's role", report_role(Arc::clone(broker)));
         }
         Ok(Self { broker: Arc::clone(broker), tasks, flushers, serves, _metadata: metadata })
     }
@@ -255,8 +257,8 @@ impl Node {
     }
 
     /// Hands over this broker's partitions to other brokers before it stops, where possible. It
-    /// begins with [`Self::drain_queues`], unless that was called before. The rest takes a session
-    /// timeout and a few seconds at most.
+    /// begins with [`Self::drain_queues`], unless that was called before. The rest takes as long as
+    /// it makes progress.
     #[boxed]
     pub async fn hand_over(&self) {
         self.drain_queues().await;
@@ -367,12 +369,16 @@ async fn open_controller(
             .collect(),
         ..alone
     };
+    let default_factor = config.topics.default_replication_factor;
     let controller = controller::Options {
         tokens_per_owner_max: config.delegation.delegation_token_max_per_owner,
         local: config.node.process_roles.broker.then_some(node_id),
         partitions_default: config.topics.num_partitions,
-        replication_factor_default: i16::try_from(config.topics.default_replication_factor)
-            .unwrap_or(i16::MAX),
+        replication_factor_default: default_factor
+            .map(|factor| i16::try_from(factor).unwrap_or(i16::MAX)),
+        configured_controllers: config.cluster.controllers().count(),
+        transactions_min_in_sync: config.transactions.transaction_state_log_min_isr,
+        share_state_min_in_sync: config.queues.state_topic_min_isr.into(),
         offsets_replication_factor: config.groups.offsets_topic_replication_factor,
         share_state_replication_factor: config.queues.state_topic_replication_factor,
         transactions_replication_factor: config

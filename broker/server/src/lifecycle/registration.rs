@@ -4,16 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::BrokerConfig;
-use engine::controller::{RegisterBroker, SubmitError};
+use engine::controller::{ControllerOnly, RegisterBroker, SubmitError};
 use engine::metadata::Endpoint;
 use platform::Platform;
 use protocol::ErrorCode;
+use protocol::replication::SAFE_REPLICAS;
 use raft::RaftHost;
 use storage::dir::{DirectoryId, Process};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::error::StartError;
+use crate::Broker;
 use crate::logs::dirs::LogDirs;
 
 /// The backoff before a starting broker retries a request to the controller.
@@ -82,4 +84,17 @@ pub fn host_name() -> String {
     let name = system.nodename().to_string_lossy();
     let name = name.trim();
     if name.is_empty() { "localhost".to_owned() } else { name.to_owned() }
+}
+
+/// Tells the active controller that this node is only a controller, so that a small cluster does
+/// not wait for it as a broker. Runs until it is aborted.
+pub(super) async fn report_role(broker: Arc<Broker>) {
+    let node = &broker.node;
+    let mut images = node.controller.subscribe();
+    while images.wait_for(|image| image.brokers().len() < SAFE_REPLICAS).await.is_ok() {
+        let interval = node.config().node.broker_heartbeat_interval;
+        // The report is repeated, because it may be lost, and a new controller starts without it.
+        let _ = node.controller.submit_within(ControllerOnly { id: node.id }, interval).await;
+        sleep(interval).await;
+    }
 }

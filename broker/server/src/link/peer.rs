@@ -8,6 +8,7 @@ use engine::metadata::Image;
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, TimestampMs, TopicId};
 use protocol::link::{CoordinateSwitch, Progress};
+use protocol::replication::required_in_sync;
 use tokio::time::timeout;
 
 use super::LinkManager;
@@ -88,7 +89,7 @@ async fn report(
 fn progress(
     manager: &LinkManager,
     hosted: &Arc<HostedPartition>,
-    replicas_min: i32,
+    replicas_min: Option<i32>,
 ) -> Option<Progress> {
     let partition =
         manager.partitions.observe(hosted).filter(|partition| partition.leader().is_ok())?;
@@ -106,7 +107,7 @@ fn progress(
     let last_write = source.progress.lock().get(&hosted.key()).and_then(|copy| copy.last_write);
     let recent_write = last_write.filter(|(_, at)| at.elapsed() < PRODUCER_IDLE_MIN);
     let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
-    let replicas_min = usize::try_from(replicas_min).unwrap_or(1).min(known.replicas.len());
+    let replicas_min = required_in_sync(replicas_min, known.replicas.len());
     Some(Progress {
         topic: hosted.id.topic.clone(),
         index: hosted.id.partition,

@@ -111,7 +111,7 @@ impl IsrCheck<'_> {
     ) -> Result<Option<IsrProposal>, ErrorCode> {
         let is_own_topic = self.image.is_own_topic(&hosted.id.topic);
         let config = self.replication.partitions.hosted_with_config(hosted.key());
-        let min_insync_replicas = config.map_or(1, |(_, config)| config.min_insync_replicas);
+        let min_insync_replicas = config.and_then(|(_, config)| config.min_insync_replicas);
         let brokers = self.image.brokers();
         let is_read_only = |id| brokers.get(id).is_some_and(|broker| broker.read_only);
 

@@ -2,7 +2,7 @@
 //! keeps other writers out.
 
 use engine::controller::{
-    ApiError, CreateTopics, FeatureUpdate, UpdateFeatures, schemas_topic_problem,
+    ApiError, FeatureUpdate, STILL_FORMING, UpdateFeatures, schemas_topic_problem,
 };
 use engine::group::DescribeGroup;
 use engine::metadata::{Image, REGISTRY_VERSION};
@@ -11,6 +11,7 @@ use protocol::extension::REGISTRY_GROUP;
 use protocol::fields::text;
 use protocol::ids::TopicName;
 use protocol::messages::DescribeGroupsRequest;
+use protocol::system_topics::SystemTopic;
 use tokio::time::timeout;
 use tracing::info;
 
@@ -80,15 +81,13 @@ async fn check_no_link_copies_topic(schema_log: &SchemaLog) -> Result<(), Schema
 }
 
 async fn create_topic(schema_log: &SchemaLog) -> Result<(), SchemaLogError> {
-    let request = CreateTopics {
-        topics: vec![TopicCreator::new(&schema_log.node, &schema_log.partitions).schemas_topic()],
-        validate_only: false,
-    };
+    let creator = TopicCreator::new(&schema_log.node, &schema_log.partitions);
     let outcomes =
-        schema_log.node.controller.submit(request).await.map_err(controller_unavailable)?;
+        creator.create_system_topic(SystemTopic::Schemas).await.map_err(controller_unavailable)?;
     // Another broker may have been faster.
     let mut refusals = outcomes.into_iter().filter_map(Result::err);
     match refusals.find(|refusal| refusal.code != ErrorCode::TopicAlreadyExists) {
+        Some(refusal) if refusal.code == STILL_FORMING => Err(unavailable(refusal.message)),
         Some(refusal) => Err(ReadOnly(format!(
             "topic {} cannot be created: {}",
             TopicName::SCHEMAS,

@@ -213,7 +213,8 @@ fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
     }
     let definition =
         TopicConfig::definition(key).filter(|topic| topic.definition.class == Class::Supported)?;
-    let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
+    // With one replica, `min.insync.replicas` equals Kafka's default, which is not worth keeping.
+    let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new(), 1);
     let ours = defaults.into_iter().find(|default| default.name == key)?.value?;
     definition.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
 }

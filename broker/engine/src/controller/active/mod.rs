@@ -30,6 +30,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use protocol::ids::NodeId;
+
 use super::{Controller, Input, Reply, Request, Response, SubmitError};
 use crate::machine::{Effects, Instant, Machine, Now, Ticket};
 use crate::metadata::Image;
@@ -134,6 +136,11 @@ impl<T> ActiveController<T> {
                 self.next = Ticket(self.next.0 + 1);
             }
         }
+    }
+
+    /// See [`Controller::set_voters`].
+    pub fn set_voters(&mut self, voters: impl IntoIterator<Item = NodeId>) {
+        self.controller.set_voters(voters);
     }
 
     /// Returns the number of undecided requests.

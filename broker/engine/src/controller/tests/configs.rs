@@ -13,7 +13,7 @@ impl ConfigRules for Rules {
     fn topic(&self, _: &ConfigValues) -> TopicRules {
         TopicRules {
             allows_unclean: false,
-            min_insync_replicas: 1,
+            min_insync_replicas: Some(1),
             is_protected: false,
             is_tiered: false,
             deletes_on_disable: false,

@@ -3,6 +3,7 @@
 mod brokers;
 mod configs;
 mod eligible;
+mod formation;
 mod handovers;
 mod indexes;
 mod links;

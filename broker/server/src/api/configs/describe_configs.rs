@@ -81,17 +81,19 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
     let nothing = ConfigValues::new();
     let set = image.configs().of(resource).map_or(&nothing, |values| values);
     match resource.kind {
-        ResourceKind::Topic if image.topic(&resource.name).is_none() => {
+        ResourceKind::Topic => {
+            if let Some(topic) = image.topic(&resource.name) {
+                return Ok(describe::topic(settings.layers(), set, topic.replication_factor()));
+            }
             TopicName::new(&resource.name).map_err(|reason| {
                 ApiError::new(ErrorCode::InvalidTopicException, reason.to_string())
             })?;
             let message = format!("The topic {:?} does not exist.", resource.name);
             Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
         }
-        ResourceKind::Topic => Ok(describe::topic(settings.layers(), set)),
         ResourceKind::Broker if resource.name.is_empty() => Ok(describe::every_broker(set)),
         ResourceKind::Broker if *resource.name == *broker.node.id.to_string() => {
-            Ok(describe::broker(settings.layers()))
+            Ok(describe::broker(settings.layers(), image.brokers().len()))
         }
         ResourceKind::Broker => {
             let message = format!(

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use config::describe;
 use engine::controller::{self, ApiError, CreatedTopic, NewTopic};
@@ -18,7 +19,7 @@ use crate::Broker;
 use crate::access::permissions::Permissions;
 use crate::api::call::CHANGES_MAX;
 use crate::api::configs::alter_configs::warn_of_removed_keys;
-use crate::api::forward::decide;
+use crate::api::forward::decide_with;
 use crate::api::meter::QuotaMeter;
 use crate::api::prelude::*;
 use crate::api::shape::once;
@@ -28,6 +29,9 @@ const QUOTA_ERROR_SINCE: i16 = 6;
 
 /// The first version whose response describes the new topics (KIP-525).
 const CONFIGS_SINCE: i16 = 5;
+
+/// The maximum time that a request waits for the cluster to form.
+const FORMING_WAIT_MAX: Duration = Duration::from_secs(20);
 
 /// The number of different configurations whose descriptions are kept during a request.
 const DESCRIPTIONS_MAX: usize = 64;
@@ -80,8 +84,13 @@ impl Api for CreateTopicsRequest {
                 )
                 .map(|()| new)
             });
-            let create = |topics| controller::CreateTopics { topics, validate_only };
-            let outcomes = decide(&broker, topics.collect(), create).await;
+            // The client must still be waiting when it is told why the creation has failed.
+            let wait = (duration(request.timeout_ms) * 2 / 3).min(FORMING_WAIT_MAX);
+            let create = |topics| {
+                let request = controller::CreateTopics { topics, validate_only };
+                broker.topic_creator().submit(request, wait)
+            };
+            let outcomes = decide_with(topics.collect(), create).await;
             if !validate_only {
                 let created = outcomes.iter().flatten().map(|topic| topic.name.clone()).collect();
                 broker.topic_creator().await_hosted(created).await;
@@ -140,7 +149,7 @@ fn result(
         CreatableTopicResult::default().with_name(requested.name.clone()).with_error_message(None);
     match outcome {
         Ok(created) => {
-            let configs = configs.map(|configs| configs.of(requested));
+            let configs = configs.map(|configs| configs.of(requested, &created));
             result
                 .with_topic_id(created.id.0)
                 .with_num_partitions(created.partitions)
@@ -157,7 +166,8 @@ fn result(
 /// described only once.
 struct Descriptions<'a> {
     broker: &'a Broker,
-    known: BTreeMap<ConfigValues, Vec<CreatableTopicConfigs>>,
+    /// By the values that are set, and the replication factor.
+    known: BTreeMap<(ConfigValues, usize), Vec<CreatableTopicConfigs>>,
 }
 
 impl<'a> Descriptions<'a> {
@@ -167,7 +177,11 @@ impl<'a> Descriptions<'a> {
 
     /// Describes a new topic. A topic that was only validated is not in the metadata, so the
     /// request supplies its values.
-    fn of(&mut self, creation: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+    fn of(
+        &mut self,
+        creation: &CreatableTopic,
+        created: &CreatedTopic,
+    ) -> Vec<CreatableTopicConfigs> {
         let requested = creation.configs.iter().filter_map(|config| {
             Some((config.name.as_str().into(), config.value.as_ref()?.trim().into()))
         });
@@ -181,12 +195,15 @@ impl<'a> Descriptions<'a> {
         if self.known.len() >= DESCRIPTIONS_MAX {
             self.known.clear();
         }
-        self.known.entry(set).or_insert_with_key(|set| described(self.broker, set)).clone()
+        let replicas = usize::try_from(created.replication_factor).unwrap_or(1);
+        let entry = self.known.entry((set, replicas));
+        entry.or_insert_with_key(|(set, _)| described(self.broker, set, replicas)).clone()
     }
 }
 
-fn described(broker: &Broker, set: &ConfigValues) -> Vec<CreatableTopicConfigs> {
-    let configs = describe::topic(broker.settings().layers(), set).into_iter().map(|entry| {
+fn described(broker: &Broker, set: &ConfigValues, replicas: usize) -> Vec<CreatableTopicConfigs> {
+    let keys = describe::topic(broker.settings().layers(), set, replicas);
+    let configs = keys.into_iter().map(|entry| {
         CreatableTopicConfigs::default()
             .with_name(StrBytes::from_static_str(entry.name))
             .with_value(entry.value.map(StrBytes::from_string))

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use engine::controller::{ApiError, STILL_FORMING};
 use engine::metadata::{Image, Partition, Topic};
 use protocol::acl::CLUSTER_NAME;
 use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
@@ -167,8 +168,24 @@ fn respond(call: &Call<'_>, request: MetadataRequest) -> Stage<MetadataResponse>
                 );
             }
         }
-        to_response(&broker, &broker.image(), &listener, version, requested, allowed)
+        let mut response =
+            to_response(&broker, &broker.image(), &listener, version, requested, allowed);
+        mark_postponed(&mut response, &refused);
+        response
     })
+}
+
+/// Reports the topics that wait for the cluster to form as leaderless. librdkafka gives up on the
+/// records of a topic that stays unknown.
+fn mark_postponed(response: &mut MetadataResponse, refused: &[(String, ApiError)]) {
+    let postponed = refused.iter().filter(|(_, error)| error.code == STILL_FORMING);
+    let postponed: BTreeSet<&str> = postponed.map(|(topic, _)| topic.as_str()).collect();
+    for topic in &mut response.topics {
+        let is_unknown = topic.error_code == ErrorCode::UnknownTopicOrPartition.code();
+        if is_unknown && postponed.contains(name(&topic.name)) {
+            topic.error_code = ErrorCode::LeaderNotAvailable.code();
+        }
+    }
 }
 
 /// Charges a new topic to the client's quota. Beyond the quota the topic stays missing, and the

@@ -163,7 +163,7 @@ fn append(
     }
     let min_insync_replicas = topics
         .by_id(hosted.topic_id)
-        .map_or(1, |hosted_topic| hosted_topic.config().min_insync_replicas);
+        .and_then(|hosted_topic| hosted_topic.config().min_insync_replicas);
     let producer = producer(marker.producer_id, marker.producer_epoch);
     let now = broker.wall_time();
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);

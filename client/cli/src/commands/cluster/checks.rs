@@ -171,7 +171,8 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     for topic in view.topics.values() {
         for partition in topic.partitions.iter().filter(|one| one.in_sync.contains(&id)) {
             // Replicas that are being added count here, which can only raise the requirement.
-            let required = required_in_sync(configs.min_isr(&topic.name), partition.replicas.len());
+            let required =
+                required_in_sync(Some(configs.min_isr(&topic.name)), partition.replicas.len());
             let left = partition.in_sync.iter().filter(stays).count();
             let name = format!("{}-{}", topic.name, partition.index);
             match left {

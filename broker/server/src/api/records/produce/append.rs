@@ -24,7 +24,7 @@ use crate::logs::hosted::{HostedPartition, HostedTopic, Partition};
 struct Durability {
     /// The request's `acks`, raised to the topic's `min.acks`.
     acks: Acks,
-    min_insync_replicas: i32,
+    min_insync_replicas: Option<i32>,
 }
 
 impl ProduceContext {
@@ -166,7 +166,7 @@ impl ProduceContext {
             Acks::All => durability.min_insync_replicas,
             // A follower may have been elected since its last fetch, and the records would then be
             // truncated. Only its next fetch rules that out, so even `acks=1` waits for it.
-            Acks::Leader if self.may_have_been_replaced(partition) => 1,
+            Acks::Leader if self.may_have_been_replaced(partition) => Some(1),
             Acks::Leader | Acks::None => return None,
         };
         let lease = &self.broker.node.peers.lease;
