@@ -57,6 +57,11 @@ impl Contact {
         self.has_majority(quorum, 2 * session / CHECKS)
     }
 
+    /// Returns whether a voter has reached this node within this time.
+    pub(crate) fn has_called(&self, voter: NodeId, within: Duration) -> bool {
+        self.0.lock().voters.get(&voter).is_some_and(|at| at.elapsed() < within)
+    }
+
     /// Returns whether this leader may extend the sessions of brokers. One that is about to resign
     /// must not, or their leases would outlast the sessions that its successor counts.
     pub(crate) fn may_confirm(&self, quorum: &QuorumInfo, session: Duration) -> bool {

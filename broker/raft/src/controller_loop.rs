@@ -14,6 +14,7 @@ use openraft::ServerState;
 use platform::{restart_after_panics, watch};
 use protocol::ids::NodeId;
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
@@ -171,6 +172,7 @@ impl ControllerLoop {
         let detector = self.failure_detector.clone();
         let watch = move || contact.clone().watch(raft.clone(), detector.clone(), session);
         let watch = tokio::spawn(restart_after_panics("the contact with the quorum", watch));
+        let reach_watch = self.watch_reach();
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
                 biased;
@@ -182,6 +184,7 @@ impl ControllerLoop {
             None => Ok(()),
         };
         watch.abort();
+        reach_watch.abort();
         if let Err(error) = &outcome {
             tracing::error!(%error, "the controller has failed");
         }
@@ -299,6 +302,16 @@ impl ControllerLoop {
             }
         }
         Ok(())
+    }
+
+    /// Watches for a voter that reaches more brokers, to transfer the leadership to it.
+    fn watch_reach(&self) -> JoinHandle<()> {
+        let raft = self.components.raft.clone();
+        let FailureDetector { images, local, .. } = self.failure_detector.clone();
+        let watch = move || {
+            local.reach().clone().watch(raft.clone(), images.clone(), local.contact().clone())
+        };
+        tokio::spawn(restart_after_panics("the comparison of the voters' reach", watch))
     }
 
     /// Watches the disk, to transfer the leadership if it hangs.

@@ -231,6 +231,14 @@ impl RaftHost {
         self.quorum().leader
     }
 
+    /// Returns whether there is an active controller whose process has not ended. It may be slow.
+    #[boxed]
+    pub async fn has_running_leader(&self) -> bool {
+        let quorum = self.quorum();
+        let Some(leader) = quorum.leading() else { return false };
+        leader.id == self.node || !self.transport.is_refused(&leader.endpoints).await
+    }
+
     /// Returns whether this node is the active controller.
     pub fn is_leader(&self) -> bool {
         self.leader() == Some(self.node)

@@ -67,6 +67,7 @@ mod quorum;
 mod quorum_recovery;
 #[cfg(test)]
 mod quorum_tests;
+mod reach;
 mod receiver;
 mod recovered;
 mod runtime;

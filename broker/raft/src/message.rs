@@ -62,6 +62,10 @@ pub(crate) enum Message {
     Confirm(Confirmation),
     /// Compares the sender's clock with those of the other nodes.
     CompareClocks(ClockReading),
+    /// Asks a voter which of these nodes it [reaches](super::reach).
+    FindReachable(Vec<NodeId>),
+    /// Asks the member to call the sender, which is a voter.
+    CallBack,
 }
 
 /// A node to add.
@@ -194,7 +198,7 @@ pub(crate) enum Response {
     Voted(VoteResponse<Types>),
     /// To `Append`.
     Appended(AppendOutcome),
-    /// To `SnapshotChunk`: send the next chunk. To `Join`, `Leave` and `Confirm`: done.
+    /// To `SnapshotChunk`: send the next chunk. To `Join`, `Leave`, `Confirm` and `CallBack`: done.
     Accepted,
     /// To `Join`: the node has the log, but does not vote yet, for this reason.
     JoinedAsObserver(Arc<str>),
@@ -219,6 +223,8 @@ pub(crate) enum Response {
     Refused(Arc<str>),
     /// To `CompareClocks`.
     ClockOffsets(ClockOffsets),
+    /// To `FindReachable`.
+    Reachable(Vec<NodeId>),
 }
 
 enums! {
@@ -237,6 +243,8 @@ enums! {
         11 => GetConfirmedState(it),
         12 => Confirm(it),
         13 => CompareClocks(it),
+        14 => FindReachable(it),
+        15 => CallBack,
     }
     QuorumRole: "unknown quorum role" {
         0 => Observer,
@@ -262,6 +270,7 @@ enums! {
         11 => Fetched(it),
         12 => ConfirmedState(it),
         13 => ClockOffsets(it),
+        14 => Reachable(it),
     }
     AppendOutcome: "unknown append response" {
         0 => Success,

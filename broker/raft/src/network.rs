@@ -46,6 +46,8 @@ pub enum MessageClass {
     Requests,
     /// Fetches of relayed messages, which wait until a message is available.
     Relay,
+    /// Requests to call back, which wait for that call.
+    Probes,
 }
 
 /// Sends messages to other controllers.

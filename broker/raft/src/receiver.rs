@@ -28,6 +28,7 @@ use super::message::{
 };
 use super::options::{Deps, RaftOptions};
 use super::quorum::QuorumInfo;
+use super::reach::Reach;
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::state_machine::Raft;
 use super::types::{Member, Vote, error_text};
@@ -58,6 +59,8 @@ pub(crate) trait LocalMember: Send + Sync {
     fn has_leader_contact(&self, within: Duration) -> bool;
     /// Returns the times at which other nodes last reached this one.
     fn contact(&self) -> &Contact;
+    /// Returns the measure of which nodes this one reaches.
+    fn reach(&self) -> &Reach;
 }
 
 /// The maximum number of peers that are remembered.
@@ -86,6 +89,7 @@ struct Receiver {
     clocks: Clocks,
     last_leader_contact: LastLeaderContact,
     contact: Contact,
+    reach: Reach,
     confirmations: Confirmations,
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
@@ -128,6 +132,13 @@ pub(crate) fn new(
         clocks: clocks.clone(),
         last_leader_contact: Arc::clone(last_leader_contact),
         contact: components.contact.clone(),
+        reach: Reach {
+            node: options.node_id,
+            quorum: quorum.clone(),
+            transport: Arc::clone(&deps.transport),
+            mailboxes: components.mailboxes.clone(),
+            session: deps.controller.session_timeout,
+        },
         incoming: Mutex::default(),
         endpoints: options.endpoints.clone(),
         features: deps.controller.features.clone(),
@@ -226,6 +237,10 @@ impl LocalMember for Receiver {
         &self.contact
     }
 
+    fn reach(&self) -> &Reach {
+        &self.reach
+    }
+
     fn known_peers(&self) -> Vec<NodeInfo> {
         self.known_peers.lock().values().cloned().collect()
     }
@@ -280,6 +295,15 @@ impl Receiver {
             }
             Message::CompareClocks(reading) => {
                 Response::ClockOffsets(self.clocks.exchange_reading(self.clock.now(), reading))
+            }
+            Message::FindReachable(nodes) => {
+                Response::Reachable(self.reach.reachable(&nodes).await)
+            }
+            Message::CallBack => {
+                if !self.reach.call_back(sender).await {
+                    return Err("the sender cannot be called".into());
+                }
+                Response::Accepted
             }
             Message::Join(joining) => self.members.add(joining).await?,
             Message::Leave(leaving) => self.members.remove(leaving).await?,
