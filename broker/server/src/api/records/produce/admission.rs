@@ -9,6 +9,7 @@ use std::slice;
 use std::sync::Arc;
 
 use engine::machine::MarkerCursor;
+use engine::partition::Lease;
 use protocol::ErrorCode;
 use protocol::batch::RecordBatch;
 use protocol::ids::{ProducerId, TimestampMs};
@@ -66,11 +67,12 @@ impl<'a> Admission<'a> {
     pub(super) fn check(
         mut self,
         partition: &mut PartitionGuard<'_>,
+        lease: &Lease,
         pending: &mut PendingAcks,
     ) -> Result<Option<ProducerId>, PartitionError> {
         // Leadership comes first. Any other error would keep the client on this broker, while
         // another one may lead or be about to.
-        self.check_leadership(partition, pending)?;
+        self.check_leadership(partition, lease, pending)?;
         self.check_store_is_writable()?;
         self.check_storage_quota(partition)?;
         self.check_transaction(partition)?;
@@ -82,9 +84,10 @@ impl<'a> Admission<'a> {
     fn check_leadership(
         &self,
         partition: &mut PartitionGuard<'_>,
+        lease: &Lease,
         pending: &mut PendingAcks,
     ) -> Result<(), PartitionError> {
-        if !partition.has_lost_lease(&self.context.lease) && !partition.is_sealed() {
+        if !partition.has_lost_lease(lease) && !partition.is_sealed() {
             return Ok(());
         }
         self.expect_retry(partition);

@@ -3,7 +3,7 @@
 use std::task::Waker;
 
 use config::MinAcks;
-use engine::partition::{AcksAll, ProduceError, Produced};
+use engine::partition::{AcksAll, Lease, ProduceError, Produced};
 use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::ids::TopicName;
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
@@ -119,8 +119,11 @@ impl ProduceContext {
         // One lock covers the checks and the append, so no handover or transaction marker can come
         // between them.
         let mut partition = hosted.lock()?;
-        let new_producer = admission.check(&mut partition, pending)?;
-        let acks_all = self.awaited_replicas(durability, &partition, pending);
+        // The request may have waited for a thread, a coordinator or this lock, for longer than a
+        // lease lasts.
+        let lease = broker.node.peers.lease.current();
+        let new_producer = admission.check(&mut partition, &lease, pending)?;
+        let acks_all = self.awaited_replicas(durability, &partition, &lease, pending);
         let waits_for_replicas = acks_all.is_some();
         let produced = hosted.write(|| partition.produce(vec![batch], now, origin, acks_all));
         if produced.is_ok()
@@ -160,24 +163,26 @@ impl ProduceContext {
         &self,
         durability: Durability,
         partition: &Partition,
+        lease: &Lease,
         pending: &PendingAcks,
     ) -> Option<AcksAll<Waker>> {
         let min_insync_replicas = match durability.acks {
             Acks::All => durability.min_insync_replicas,
             // A follower may have been elected since its last fetch, and the records would then be
             // truncated. Only its next fetch rules that out, so even `acks=1` waits for it.
-            Acks::Leader if self.may_have_been_replaced(partition) => Some(1),
+            Acks::Leader if self.may_have_been_replaced(partition, lease) => Some(1),
             Acks::Leader | Acks::None => return None,
         };
-        let lease = &self.broker.node.peers.lease;
-        let unreachable = self.unreachable_nodes.get_or_init(|| lease.unreachable_nodes()).clone();
+        let tracker = &self.broker.node.peers.lease;
+        let unreachable =
+            self.unreachable_nodes.get_or_init(|| tracker.unreachable_nodes()).clone();
         Some(AcksAll { min_insync_replicas, unreachable, waiter: pending.waker() })
     }
 
     /// Returns whether the controller may have elected another leader without this broker knowing.
-    fn may_have_been_replaced(&self, partition: &Partition) -> bool {
+    fn may_have_been_replaced(&self, partition: &Partition, lease: &Lease) -> bool {
         let Ok(leader) = partition.leader() else { return false };
-        leader.can_be_replaced() && (!self.lease.is_confirmed() || self.is_unreachable())
+        leader.can_be_replaced() && (!lease.is_confirmed() || self.is_unreachable())
     }
 
     /// Returns whether the controller has found that other brokers cannot reach this one. It then

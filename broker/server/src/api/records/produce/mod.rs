@@ -22,7 +22,7 @@ use bytes::Bytes;
 use engine::controller::check_not_registry_topic;
 use engine::machine::MarkerCursor;
 use engine::metadata::{ProducerIds, QuotaKey, TopicRef};
-use engine::partition::{Lease, UnreachableNodes};
+use engine::partition::UnreachableNodes;
 use engine::txn::TransactionalId;
 use protocol::Acks;
 use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
@@ -118,7 +118,6 @@ fn produce(
         quota_owner: QuotaOwner::new(call, meter.cloned()),
         activity: call.peer.activity(),
         acks,
-        lease: call.broker.node.peers.lease.current(),
         unreachable_nodes: OnceLock::new(),
         timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
@@ -175,7 +174,6 @@ struct ProduceContext {
     activity: Option<Arc<Activity>>,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
-    lease: Lease,
     /// The nodes that have stopped responding, and so cannot acknowledge the records. Only read if
     /// records wait for replicas.
     unreachable_nodes: OnceLock<UnreachableNodes>,

@@ -42,8 +42,8 @@ impl ProduceContext {
                 continue;
             }
             // A broker without a lease may not reach the coordinator, and must redirect the client.
-            let cursor =
-                partition.leader_under(&self.lease).and_then(|_| partition.marker_cursor());
+            let lease = self.broker.node.peers.lease.current();
+            let cursor = partition.leader_under(&lease).and_then(|_| partition.marker_cursor());
             if cursor.is_ok() {
                 partitions.insert(prepared.hosted.id.clone());
                 producer = Some(writer);
