@@ -45,8 +45,8 @@ pub struct SealedPartition {
     pub partition: PartitionIndex,
     /// The partition epoch in which the leader has stopped appending.
     pub partition_epoch: i32,
-    /// The in-sync followers that have all records. The successor is missing only if the leader's
-    /// time limit has passed.
+    /// The in-sync followers that have all records. The successor is missing only if it is silent,
+    /// or if the leader's time limit has passed.
     pub caught_up: Vec<NodeId>,
 }
 
@@ -168,20 +168,29 @@ fn next_leader(
         return Some(successor);
     }
 
-    // The successor has not caught up in time. Another follower will do if it has, and if the
-    // handover is due to the leader's condition.
+    // The successor is silent, or has not caught up in time. Another follower will do if it has,
+    // and if the handover is due to the leader's condition. For a broker that shuts down, any
+    // follower with all records is better than one without.
     let leader_condition = draft.condition(partition.leader?, key)?;
-    for id in partition.replicas.iter().copied() {
+    let is_shutting_down = leader_condition == Condition::ShuttingDown;
+    let is_suitable = |id: &NodeId| {
         let is_better =
-            draft.condition(id, key).is_some_and(|condition| condition < leader_condition);
-        if has_all_records(id) && is_better {
-            return Some(id);
-        }
+            draft.condition(*id, key).is_some_and(|condition| condition < leader_condition);
+        has_all_records(*id) && (is_better || (is_shutting_down && draft.can_lead(*id, key)))
+    };
+    let suitable = partition.replicas.iter().copied().filter(is_suitable);
+    if let Some(id) = suitable.min_by_key(|id| draft.condition(*id, key)) {
+        return Some(id);
     }
 
+    // A follower that stops too may have all records. It gets its turn once this broker shuts down.
+    let has_other_copy = partition.isr.iter().any(|id| has_all_records(*id));
+    if leader_condition == Condition::Stopping && has_other_copy {
+        return None;
+    }
     // A broker that stops cannot keep the partition. The successor has all records that were
     // acknowledged with `acks=all`, and the leader has logged which others are at risk.
-    let is_stopping = matches!(leader_condition, Condition::Stopping | Condition::ShuttingDown);
+    let is_stopping = is_shutting_down || leader_condition == Condition::Stopping;
     if is_stopping && is_complete(partition, successor) {
         return Some(successor);
     }

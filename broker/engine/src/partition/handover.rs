@@ -15,9 +15,20 @@
 //! that guarantee. A broker that is shutting down seals for as long as it leads instead
 //! ([`Partition::seal_permanently`]).
 
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, Offset};
 
 use super::{Partition, Role, Waiter, Watch};
+
+/// The result of [`Partition::evict_followers`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Eviction {
+    /// The leader must make a proposal now.
+    Begun,
+    /// An earlier call has begun it.
+    InProgress,
+    /// Too few replicas would remain to acknowledge anything.
+    Impossible,
+}
 
 impl<W: Waiter> Partition<W> {
     /// Refuses the records of producers and the markers of transaction coordinators from now on.
@@ -61,6 +72,46 @@ impl<W: Waiter> Partition<W> {
             followers.retain(|id| leader.replicas.progress(*id).end >= self.log.end_offset());
         }
         followers
+    }
+
+    /// Returns the followers that could be elected although they lack records, each with its log
+    /// end offset.
+    pub fn lagging_followers(&self) -> Vec<(NodeId, Offset)> {
+        let Ok(leader) = self.leader() else { return Vec::new() };
+        let mut lagging = Vec::new();
+        for id in leader.possible_successors() {
+            let end = leader.replicas.progress(id).end;
+            if end < self.log.end_offset() && !self.is_linked() {
+                lagging.push((id, end));
+            }
+        }
+        lagging
+    }
+
+    /// Returns the in-sync followers.
+    pub fn in_sync_followers(&self) -> Vec<NodeId> {
+        self.leader().iter().flat_map(|leader| leader.replicas.in_sync_followers()).collect()
+    }
+
+    /// Takes silent followers out of the ISR with the next proposal, so that the pending produce
+    /// requests succeed before the leader changes.
+    pub fn evict_followers(
+        &mut self,
+        silent: &[NodeId],
+        min_insync_replicas: Option<i32>,
+    ) -> Eviction {
+        let Role::Leader(leader) = &mut self.role else { return Eviction::Impossible };
+        let staying = leader.replicas.in_sync().iter().filter(|id| !silent.contains(id)).count();
+        if staying < leader.required_in_sync(min_insync_replicas) {
+            return Eviction::Impossible;
+        }
+        let mut eviction = Eviction::InProgress;
+        for id in silent {
+            if leader.replicas.evict(*id) {
+                eviction = Eviction::Begun;
+            }
+        }
+        eviction
     }
 
     /// Returns whether a request waits for an acknowledgement. After a change of leader it would

@@ -63,6 +63,7 @@ pub use deletion::{Deletion, Offloaded};
 pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
 pub use fetch_state::{FetchState, Interest};
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
+pub use handover::Eviction;
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use lease::Lease;

@@ -74,6 +74,8 @@ struct Follower {
     progress: Progress,
     /// True if it asks for no records, because its disk is full.
     is_paused: bool,
+    /// True if it is to leave the ISR at once, unless it fetches first.
+    is_evicted: bool,
     /// The last time at which the follower had all of the leader's records.
     caught_up: Instant,
     /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as
@@ -118,6 +120,7 @@ impl Replicas {
                 broker_epoch: None,
                 progress: Progress::default(),
                 is_paused: false,
+                is_evicted: false,
                 caught_up: now,
                 catch_up_target: None,
             };
@@ -180,6 +183,7 @@ impl Replicas {
             // A delayed request from the broker's previous process.
             return true;
         }
+        follower.is_evicted = false;
         let is_new_process = Some(broker_epoch) > follower.broker_epoch;
         if is_new_process || progress != follower.progress {
             self.report_count += 1;
@@ -219,6 +223,13 @@ impl Replicas {
             follower.is_paused = is_paused;
             self.report_count += 1;
         }
+    }
+
+    /// Makes the next proposal remove a follower, without waiting for `replica.lag.time.max.ms`.
+    /// Returns false if that has been asked for already.
+    pub(super) fn evict(&mut self, id: NodeId) -> bool {
+        let Some(follower) = self.followers.get_mut(&id) else { return false };
+        !std::mem::replace(&mut follower.is_evicted, true)
     }
 
     pub(super) fn is_paused(&self, id: NodeId) -> bool {
@@ -324,7 +335,7 @@ impl Replicas {
             }
             let Some(follower) = self.followers.get(id) else { continue };
             // This also keeps a lagging replica from joining, only to be removed by the next call.
-            if now.since(follower.caught_up) > lag_max {
+            if now.since(follower.caught_up) > lag_max || follower.is_evicted {
                 continue;
             }
             let has_all_records = self.in_sync.contains(id) || follower.may_join(position);

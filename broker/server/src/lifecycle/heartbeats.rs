@@ -74,13 +74,15 @@ async fn send_heartbeats(
         // The lease counts from the sending, so that it ends before the session does.
         let sent = broker.node.platform.clock.instant();
         logged.update_read_only(!broker.partitions.accepts_records());
-        let answer = send_heartbeat(&broker, phase, interval).await;
+        // The heartbeats of a stopping broker wait for the controller's other work.
+        let session = broker.config().node.broker_session_timeout;
+        let wait = if broker.replication.is_stopping() { session } else { interval };
+        let answer = send_heartbeat(&broker, phase, wait).await;
         let outcome = match answer {
             // The reply says only that the broker is not fenced. Its partitions can still be moved,
             // and with its ports blocked it would never find out.
             Ok(Ok(HeartbeatReply { fenced: false, .. })) => {
-                if broker.node.controller.is_reachable(broker.config().node.broker_session_timeout)
-                {
+                if broker.node.controller.is_reachable(session) {
                     HeartbeatOutcome::Confirmed
                 } else {
                     HeartbeatOutcome::Unreachable
@@ -166,7 +168,7 @@ pub(super) async fn send_heartbeat(
         epoch: broker.epoch(),
         caught_up: phase != Phase::Starting,
         want_fence,
-        is_stopping: broker.queues.is_stopping(),
+        is_stopping: broker.replication.is_stopping(),
         want_shut_down: phase == Phase::ShuttingDown,
         read_only: !broker.partitions.accepts_records(),
     };

@@ -36,6 +36,7 @@ use super::partition_dirs::DiskTasks;
 use super::undelete::{self, TrashState};
 use crate::Broker;
 use crate::logs::hosted::{HostedPartition, PartitionGuard};
+use crate::replication::stopping::needs_seal;
 
 /// The delay after a failure before everything is checked again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -317,7 +318,8 @@ impl Reconciler {
         self.broker.partitions.following.forget(&hosted);
         let mut locked = lock(&hosted)?;
         let now = self.broker.node.platform.clock.instant();
-        if locked.leader().is_err() {
+        let is_new_leader = locked.leader().is_err();
+        if is_new_leader {
             if hosted.unverified_reason().is_some() {
                 // The controller did not know that this replica may lack records. If it led, the
                 // intact replicas would truncate their logs to match it.
@@ -340,6 +342,14 @@ impl Reconciler {
         // The lock stays held until the old transactions have ended, so that no producer comes
         // between these steps.
         locked.become_leader(leadership.clone(), now);
+        // A broker that shuts down only passes a partition on. Its predecessor may have left, and
+        // could be elected after a restart.
+        if is_new_leader
+            && self.broker.replication.is_shutting_down()
+            && needs_seal(&partition.topic, leadership.assigned.len())
+        {
+            locked.seal_permanently();
+        }
         self.broker.partitions.take_over_remote(image, &hosted, &mut locked);
         self.broker.partitions.end_old_transactions(&self.broker.image(), &hosted, &mut locked);
         drop(locked);

@@ -68,6 +68,8 @@ struct State {
     received: Option<(LastReceived, Instant)>,
     /// The last error of that wait.
     error: Option<String>,
+    /// The number of long fetches that were answered and applied, and of connections that failed.
+    rounds: u64,
 }
 
 impl State {
@@ -171,7 +173,8 @@ impl Following {
         }
     }
 
-    fn source_of(&self, key: Key) -> Option<Arc<Source>> {
+    /// Returns the source of a partition, if it is followed.
+    pub(crate) fn source_of(&self, key: Key) -> Option<Arc<Source>> {
         self.placement.lock().placed.get(&key).cloned()
     }
 
@@ -186,6 +189,16 @@ impl Following {
             }
         }
         stalled
+    }
+
+    /// Returns the leaders to which a fetcher has lost its connection.
+    pub(crate) fn failed_leaders(&self) -> BTreeSet<NodeId> {
+        let sources = self.sources.borrow();
+        let failed = sources.iter().filter(|source| {
+            let state = source.state.lock();
+            state.error.is_some() && !state.followed.is_empty()
+        });
+        failed.map(|source| source.leader).collect()
     }
 
     /// Returns a receiver of all sources. New ones are added at the end.
@@ -268,6 +281,17 @@ impl Source {
         let mut state = self.state.lock();
         state.received = None;
         state.error = Some(error);
+        state.rounds += 1;
+    }
+
+    /// Records that the response to a long fetch has been applied.
+    pub(crate) fn record_round(&self) {
+        self.state.lock().rounds += 1;
+    }
+
+    /// Returns how often the fetcher has asked for all new records, successfully or not.
+    pub(crate) fn rounds(&self) -> u64 {
+        self.state.lock().rounds
     }
 
     /// Returns whether no partition is copied from this source.

@@ -1,5 +1,5 @@
-//! Measures the recent traffic of a partition's leader, for balancing. Requests only add to two
-//! counters.
+//! Measures the recent traffic of a partition's leader, for balancing and for the order of work.
+//! Requests only add to two counters.
 
 use std::time::Duration;
 
@@ -68,6 +68,15 @@ impl TrafficMeter {
         let start = window.start;
         window.is_idle = (start.bytes_in, start.bytes_out) == (current.bytes_in, current.bytes_out);
         (!window.is_idle).then(|| window.next.at.after(PERIOD).since(now))
+    }
+
+    /// Returns the bytes that producers have written lately. Work for many partitions begins with
+    /// those that have any, because their producers wait for it.
+    pub(crate) fn recent_bytes_in(&self) -> u64 {
+        match self.bytes_in.get() {
+            0 => 0,
+            total => total.saturating_sub(self.window.lock().start.bytes_in),
+        }
     }
 
     /// Returns the average rates, unless it is too early to tell.

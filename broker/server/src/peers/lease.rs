@@ -138,6 +138,12 @@ impl LeaseTracker {
         }
     }
 
+    /// Returns the time since a follower's last fetch, unless it has never fetched.
+    pub(crate) fn silent_for(&self, follower: NodeId) -> Option<Duration> {
+        let fetched_at = from_nanos(self.contacts.load().fetched_at.get(&follower)?.load(Relaxed));
+        Some(self.clock.instant().since(fetched_at))
+    }
+
     /// Records that all other brokers refuse connections.
     pub(crate) fn record_alone(&self) {
         self.change(|contacts| contacts.alone_at = self.clock.instant());

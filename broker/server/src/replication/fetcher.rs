@@ -181,6 +181,7 @@ impl Fetcher {
                     self.handle_response(&mut session, number, response?).await?;
                     if kind == FetchKind::Long {
                         self.lacks_session = false;
+                        self.source.record_round();
                         self.wait_if_empty(&mut session).await;
                         session.enqueue(&self.replication, &self.source, FetchKind::Long).await?;
                     }

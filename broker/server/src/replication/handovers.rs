@@ -11,7 +11,8 @@
 //! 3. It *seals* the partition: it refuses records, so the end of the log stays fixed. The
 //!    response, `NOT_LEADER_OR_FOLLOWER`, waits up to a second, to name the next leader.
 //! 4. It waits until the successor has fetched up to that end, and no produce request waits for its
-//!    acknowledgement, for `broker.session.timeout.ms` at most.
+//!    acknowledgement, for `broker.session.timeout.ms` at most. A stopping broker waits for as long
+//!    as the successor makes progress. No wait is for a follower that has gone [silent](SILENCE).
 //! 5. It sends [`CompleteHandovers`], with the followers that have caught up.
 //! 6. The controller moves the leadership. If no suitable follower has caught up, it cancels the
 //!    handover instead, unless the leader is stopping.
@@ -23,8 +24,12 @@
 //! epoch, so a delayed request can then lose records that were written with `acks=1`. A broker that
 //! is shutting down keeps its partitions sealed, even if their handovers are cancelled.
 //!
+//! Many handovers go in steps. The busy partitions have the first steps to themselves, so that their
+//! producers do not wait for the work on idle ones.
+//!
 //! The metadata is the only durable state. This task keeps just the times at which its waits began.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -33,6 +38,7 @@ use std::time::Duration;
 
 use engine::controller::{CompleteHandovers, Condition, SealedPartition};
 use engine::metadata::{Anomaly, Image};
+use engine::partition::Eviction;
 use protocol::ids::{NodeId, Offset};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
@@ -44,15 +50,15 @@ use crate::logs::hosted::{HostedPartition, Key};
 /// producers wait for all of them.
 const SEALED_MAX: usize = 1_000;
 
-/// The maximum number of partitions for which a stopping broker logs the unreplicated offsets.
-const LOGGED_MAX: usize = 100;
+/// The time by which a follower's next fetch may be overdue before it counts as silent, and a
+/// handover does without it. A mistake loses nothing: the follower leaves the ISR until its next
+/// fetch, or another one becomes the leader.
+const SILENCE: Duration = Duration::from_millis(300);
 
 /// The first interval at which the progress of handovers is polled. It doubles while none ends.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
-/// The time limit for the controller's reply.
-const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay before a request that has failed is repeated.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -67,8 +73,12 @@ struct Handover {
     began: Instant,
     /// The time at which the wait for the successor began; `None` before step 3.
     sealed_at: Option<Instant>,
+    /// The successor's log end offset while it lacks records, and the time of its last progress.
+    progress: Option<(Offset, Instant)>,
     /// True once the timeout of the successor has been logged.
     has_warned: bool,
+    /// The bytes that producers had written lately when the handover was last read from the image.
+    recent_bytes: u64,
 }
 
 /// The progress of replication in a sealed partition.
@@ -76,7 +86,11 @@ struct Handover {
 struct SealedState {
     /// The in-sync followers that have all records.
     caught_up: Vec<NodeId>,
-    /// True if a produce request waits for its acknowledgement.
+    /// The in-sync followers that are [silent](SILENCE).
+    silent: Vec<NodeId>,
+    /// The successor's log end offset, if it lacks records.
+    successor_end: Option<Offset>,
+    /// True if a produce request waits for an acknowledgement that it can still get.
     has_pending_acks: bool,
     /// The offsets from the high watermark to the end of the log; `None` if it is not sealed yet.
     unreplicated: Option<Range<Offset>>,
@@ -89,8 +103,11 @@ pub(super) async fn run(replication: Arc<Replication>) {
     let mut handovers = BTreeMap::new();
     let mut poll_interval = POLL_INTERVAL_MIN;
     let mut is_suspended = false;
+    let mut has_new_metadata = true;
     loop {
-        handovers = current_handovers(&replication, &replication.node.image(), handovers);
+        if has_new_metadata {
+            handovers = current_handovers(&replication, &replication.node.image(), handovers);
+        }
 
         let is_controller_down = replication.node.peers.are_controllers_silent();
         if is_suspended != is_controller_down {
@@ -109,13 +126,14 @@ pub(super) async fn run(replication: Arc<Replication>) {
             let ready = advance_all(&replication, &mut handovers);
             if !ready.is_empty() {
                 request_completion(&replication, ready).await;
+                handovers = current_handovers(&replication, &replication.node.image(), handovers);
                 poll_interval = POLL_INTERVAL_MIN;
             }
         }
 
         // Neither followers nor share groups notify this task of their progress, so it polls while
         // there are handovers.
-        let has_new_metadata = if handovers.is_empty() {
+        has_new_metadata = if handovers.is_empty() {
             reconciled.changed().await.is_ok()
         } else {
             timeout(poll_interval, reconciled.changed()).await.is_ok()
@@ -125,48 +143,6 @@ pub(super) async fn run(replication: Arc<Replication>) {
         } else {
             poll_interval = POLL_INTERVAL_MAX.min(2 * poll_interval);
         }
-    }
-}
-
-/// Seals the replicated partitions that no other broker has taken over from this one, which is
-/// stopping. Logs the offsets above their high watermarks, which other replicas may lack.
-pub(crate) fn seal_remaining(replication: &Replication) {
-    let image = replication.node.image();
-    let hosted_topics = replication.partitions.registry.topics();
-    let mut partitions_at_risk = 0;
-    for topic in image.topics().iter() {
-        // Coordinators acknowledge only replicated records.
-        if topic.name.is_internal() {
-            continue;
-        }
-        for (index, metadata) in topic.numbered() {
-            let has_moved = metadata.leader.is_some_and(|leader| leader != replication.node.id);
-            // A single replica leads again after the restart, with all of its records.
-            if has_moved || metadata.replicas.len() == 1 {
-                continue;
-            }
-            let Some(hosted_topic) = hosted_topics.by_id(topic.id) else { continue };
-            let Some(hosted) = hosted_topic.partition(index) else { continue };
-            let Ok(mut partition) = hosted.lock_briefly() else { continue };
-            // Sealing first keeps the logged range complete.
-            partition.seal_permanently();
-            let offsets = partition.offsets();
-            if offsets.high_watermark == offsets.end {
-                continue;
-            }
-            partitions_at_risk += 1;
-            if partitions_at_risk <= LOGGED_MAX {
-                warn!(
-                    partition = %format_args!("{}-{index}", topic.name),
-                    from = offsets.high_watermark.get(),
-                    up_to = offsets.end.get(),
-                    "stopping without a successor. If another replica leads before this broker is back, the records at these offsets that were written with acks=1 may be lost"
-                );
-            }
-        }
-    }
-    if partitions_at_risk > LOGGED_MAX {
-        warn!(count = partitions_at_risk - LOGGED_MAX, "more partitions have such records");
     }
 }
 
@@ -191,19 +167,27 @@ fn current_handovers(
         let partition_epoch = metadata.partition_epoch;
         let hosted = Arc::clone(hosted);
         let key = hosted.key();
+        let recent_bytes = hosted.traffic.recent_bytes_in();
         let handover = match previous.remove(&key) {
             // A change of the ISR or of the successor does not restart the time limits.
-            Some(ongoing) => Handover { hosted, successor, partition_epoch, ..ongoing },
+            Some(ongoing) => {
+                Handover { hosted, successor, partition_epoch, recent_bytes, ..ongoing }
+            }
             None => Handover {
                 hosted,
                 successor,
                 partition_epoch,
                 began: Instant::now(),
                 sealed_at: None,
+                progress: None,
                 has_warned: false,
+                recent_bytes,
             },
         };
         current.insert(key, handover);
+    }
+    if !previous.is_empty() {
+        replication.handover_progress.fetch_add(1, Ordering::Relaxed);
     }
     current
 }
@@ -213,17 +197,9 @@ fn advance_all(
     replication: &Replication,
     handovers: &mut BTreeMap<Key, Handover>,
 ) -> Vec<SealedPartition> {
-    let mut sealed = handovers.values().filter(|handover| handover.sealed_at.is_some()).count();
-    debug_assert!(sealed <= SEALED_MAX, "only this function seals, and within the limit");
+    begin_step(replication, handovers);
     let mut ready = Vec::new();
-    for handover in handovers.values_mut() {
-        if handover.sealed_at.is_none() {
-            if sealed >= SEALED_MAX || handover.waits_for_share_groups(replication) {
-                continue;
-            }
-            handover.sealed_at = Some(Instant::now());
-            sealed += 1;
-        }
+    for handover in handovers.values_mut().filter(|handover| handover.sealed_at.is_some()) {
         let state = handover.seal(replication);
         if let Some(partition) = handover.check_successor(replication, state) {
             ready.push(partition);
@@ -232,20 +208,82 @@ fn advance_all(
     ready
 }
 
+/// Chooses the next partitions to seal, the busiest first.
+fn begin_step(replication: &Replication, handovers: &mut BTreeMap<Key, Handover>) {
+    let mut sealed = 0;
+    let mut has_busy_step = false;
+    let mut waiting = Vec::new();
+    for handover in handovers.values_mut() {
+        match handover.sealed_at {
+            Some(at) => {
+                sealed += 1;
+                // A busy partition whose successor is slow must not hold up all idle ones.
+                has_busy_step |= handover.recent_bytes > 0 && at.elapsed() < SILENCE;
+            }
+            None => waiting.push(handover),
+        }
+    }
+    debug_assert!(sealed <= SEALED_MAX, "only this function seals, and within the limit");
+    // A few idle partitions delay nobody, and save a step.
+    let needs_steps = sealed + waiting.len() > SEALED_MAX;
+    waiting.sort_by_key(|handover| Reverse(handover.recent_bytes));
+    for handover in waiting {
+        let is_busy = handover.recent_bytes > 0;
+        if sealed >= SEALED_MAX || (needs_steps && has_busy_step && !is_busy) {
+            return;
+        }
+        if handover.waits_for_silent_successor(replication)
+            || handover.waits_for_share_groups(replication)
+        {
+            continue;
+        }
+        handover.sealed_at = Some(Instant::now());
+        handover.progress = None;
+        has_busy_step |= is_busy;
+        sealed += 1;
+    }
+}
+
+/// Returns whether a follower's next fetch is overdue, if this broker may have held back the
+/// response to its last one for this long.
+fn is_silent(replication: &Replication, follower: NodeId, held: Duration) -> bool {
+    let silent_for = replication.node.peers.lease.silent_for(follower);
+    silent_for.is_some_and(|time| time >= held + SILENCE)
+}
+
 /// Asks the controller to move these leaderships (step 5). The partitions stay sealed if that
 /// fails, because the request may still take effect. The next iteration repeats it for those
 /// whose successor has caught up. The others wait for it once more, with a new time limit.
 async fn request_completion(replication: &Replication, partitions: Vec<SealedPartition>) {
     let node = &replication.node;
     let request = CompleteHandovers { id: node.id, epoch: node.epoch(), partitions };
-    // A successful call returns once this broker's metadata has the decision.
-    let reply = node.controller.submit_within(request, REPLY_TIMEOUT).await;
-    if !matches!(reply, Ok(Ok(()))) {
-        sleep(RETRY_BACKOFF).await;
+    // A slow controller would drop a request with a short time limit, however often it is sent. A
+    // successful call returns once this broker's metadata has the decision.
+    let reply = node.controller.submit_within(request, node.config().node.broker_session_timeout);
+    let is_down = async {
+        while !node.peers.are_controllers_silent() {
+            sleep(RETRY_BACKOFF).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        reply = reply => if !matches!(reply, Ok(Ok(()))) {
+            sleep(RETRY_BACKOFF).await;
+        },
+        () = is_down => {}
     }
 }
 
 impl Handover {
+    /// Returns whether the seal can wait, because it would only pause the producers for a successor
+    /// that does not fetch. A stopping broker finds another one instead.
+    fn waits_for_silent_successor(&self, replication: &Replication) -> bool {
+        let config = replication.node.config();
+        !replication.is_stopping()
+            && is_silent(replication, self.successor, config.replication.replica_fetch_wait_max)
+            && self.began.elapsed() < config.node.broker_session_timeout
+    }
+
     /// Returns whether a share group holds records that the successor would deliver again, and
     /// there is still time for it to finish them (step 2).
     fn waits_for_share_groups(&self, replication: &Replication) -> bool {
@@ -258,7 +296,7 @@ impl Handover {
             return false;
         }
         // A stopping broker has waited already, in `Queues::drain`.
-        if replication.is_shutting_down.load(Ordering::Relaxed) {
+        if replication.is_shutting_down() {
             return false;
         }
         let limit = replication.node.config().queues.share_handover_timeout;
@@ -288,32 +326,74 @@ impl Handover {
         }
         // If the handover of a stopping broker is cancelled, a replica that lacks any later
         // records may lead next.
-        if replication.is_shutting_down.load(Ordering::Relaxed) {
+        if replication.is_shutting_down() {
             partition.seal_permanently();
         }
         debug_assert!(partition.is_sealed(), "followers can catch up only with a fixed log end");
-        let offsets = partition.offsets();
-        SealedState {
-            caught_up: partition.caught_up_followers(),
-            has_pending_acks: partition.has_pending_acks(),
-            unreplicated: Some(offsets.high_watermark..offsets.end),
+        let caught_up = partition.caught_up_followers();
+
+        // A follower that lacks records has got its response by now. Any other may wait for one.
+        let is_settled = self.sealed_at.is_some_and(|at| at.elapsed() >= SILENCE);
+        let fetch_wait = replication.node.config().replication.replica_fetch_wait_max;
+        let mut silent = partition.in_sync_followers();
+        silent.retain(|id| {
+            let is_due = is_settled && !caught_up.contains(id);
+            is_silent(replication, *id, if is_due { Duration::ZERO } else { fetch_wait })
+        });
+
+        // The pending requests would wait for a silent follower until it is fenced.
+        let mut has_pending_acks = partition.has_pending_acks();
+        let has_live_copy = caught_up.iter().any(|id| !silent.contains(id));
+        if has_pending_acks && has_live_copy && !silent.is_empty() {
+            let config = replication.partitions.hosted_with_config(self.hosted.key());
+            let min_insync_replicas = config.and_then(|(_, config)| config.min_insync_replicas);
+            match partition.evict_followers(&silent, min_insync_replicas) {
+                Eviction::Begun => replication.isr_candidates.add(&self.hosted),
+                Eviction::InProgress => {}
+                Eviction::Impossible => has_pending_acks = false,
+            }
         }
+
+        let lagging = partition.lagging_followers();
+        let successor_end =
+            lagging.iter().find(|(id, _)| *id == self.successor).map(|(_, end)| *end);
+        let offsets = partition.offsets();
+        let unreplicated = Some(offsets.high_watermark..offsets.end);
+        SealedState { caught_up, silent, successor_end, has_pending_acks, unreplicated }
     }
 
-    /// Returns the report for the controller once the successor has caught up, or the time limit
-    /// has passed (step 4).
+    /// Returns the report for the controller once the successor or a substitute has caught up, or
+    /// the time limit has passed (step 4).
     fn check_successor(
         &mut self,
         replication: &Replication,
         state: SealedState,
     ) -> Option<SealedPartition> {
-        let SealedState { caught_up, has_pending_acks, unreplicated } = state;
-        let has_caught_up = caught_up.contains(&self.successor);
+        let SealedState { mut caught_up, silent, successor_end, has_pending_acks, unreplicated } =
+            state;
+        let mut waiting_since = self.sealed_at?;
+        let mut has_substitute = false;
+        // A stop cannot be cancelled, so it takes any follower, and waits for a slow one.
+        if replication.is_stopping() {
+            if let Some(end) = successor_end {
+                if self.progress.is_none_or(|(before, _)| before != end) {
+                    self.progress = Some((end, Instant::now()));
+                    replication.handover_progress.fetch_add(1, Ordering::Relaxed);
+                }
+                waiting_since = self.progress.map_or(waiting_since, |(_, at)| at);
+            }
+            has_substitute =
+                silent.contains(&self.successor) && caught_up.iter().any(|id| !silent.contains(id));
+            if has_substitute {
+                caught_up.retain(|id| !silent.contains(id));
+            }
+        }
+        let has_caught_up = has_substitute || caught_up.contains(&self.successor);
         // A pending produce request would fail after the change of leader, and a producer without
         // idempotence would then write its records twice.
         let is_ready = has_caught_up && !has_pending_acks;
         let limit = replication.node.config().node.broker_session_timeout;
-        let is_overdue = self.sealed_at.is_some_and(|sealed_at| sealed_at.elapsed() >= limit);
+        let is_overdue = waiting_since.elapsed() >= limit;
         if !is_ready && !is_overdue {
             return None;
         }

@@ -10,7 +10,11 @@
 //! The periodic check covers only active partitions. One whose in-sync replicas have all records is
 //! *quiescent*: no follower can lag behind it, whether it fetches or not. Its next change makes it
 //! a candidate again.
+//!
+//! A broker that stops or returns makes every partition a candidate. So the work goes in steps of
+//! one request each, and each step begins with the busiest partitions.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -20,11 +24,18 @@ use engine::machine::Instant;
 use engine::metadata::Image;
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::task::yield_now;
+use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use tracing::{debug, info};
 
 use super::Replication;
 use crate::logs::hosted::{HostedPartition, Key};
+
+/// The maximum number of partitions that one step checks, and that one request changes.
+const STEP_MAX: usize = 1_000;
+
+/// The maximum number of changes of one request that are logged individually.
+const LOGGED_MAX: usize = 50;
 
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -46,7 +57,48 @@ struct IsrCheck<'a> {
     now: Instant,
     /// `replica.lag.time.max.ms`.
     lag_max: Duration,
+}
+
+/// A partition that waits for its check.
+struct Candidate {
+    hosted: Arc<HostedPartition>,
+    /// True if the periodic check has asked for it.
     is_periodic: bool,
+}
+
+/// The partitions that wait for their check, each once.
+#[derive(Default)]
+struct Backlog(BTreeMap<Key, Candidate>);
+
+impl Backlog {
+    fn add(
+        &mut self,
+        partitions: impl IntoIterator<Item = Arc<HostedPartition>>,
+        is_periodic: bool,
+    ) {
+        for hosted in partitions {
+            // A replica that was removed and added again has the same key.
+            if !hosted.is_retired() {
+                let waiting = self.0.get(&hosted.key());
+                let is_periodic = is_periodic || waiting.is_some_and(|waiting| waiting.is_periodic);
+                self.0.insert(hosted.key(), Candidate { hosted, is_periodic });
+            }
+        }
+    }
+
+    /// Removes the candidates of the next step. The traffic is read anew each time, because an idle
+    /// partition may get a record while it waits.
+    fn take(&mut self, count: usize) -> Vec<Candidate> {
+        if self.0.len() <= count {
+            return std::mem::take(&mut self.0).into_values().collect();
+        }
+        let mut order: Vec<(Reverse<u64>, Key)> = Vec::with_capacity(self.0.len());
+        for (key, candidate) in &self.0 {
+            order.push((Reverse(candidate.hosted.traffic.recent_bytes_in()), *key));
+        }
+        order.select_nth_unstable(count);
+        order[..count].iter().filter_map(|(_, key)| self.0.remove(key)).collect()
+    }
 }
 
 /// The partitions for the next periodic check. The references are weak, so that a deleted partition
@@ -59,42 +111,49 @@ pub(super) async fn run(replication: Arc<Replication>) {
     let lag_max = node.config().replication.replica_lag_time_max;
     let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
     lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut backlog = Backlog::default();
     let mut retries = Retries::default();
+    let mut retry_at = tokio::time::Instant::now();
     let mut active = ActivePartitions::new();
     loop {
-        let (mut candidates, is_periodic) = tokio::select! {
+        let mut proposals = Vec::new();
+        tokio::select! {
             biased;
             _ = lag_check.tick() => {
                 let due = std::mem::take(&mut active);
-                (due.values().filter_map(Weak::upgrade).collect::<Vec<_>>(), true)
+                backlog.add(due.values().filter_map(Weak::upgrade), true);
             }
-            added = replication.isr_candidates.next() => (added, false),
-            () = sleep(RETRY_BACKOFF), if !retries.is_empty() => (Vec::new(), false),
-        };
-        let Retries { to_resend: mut proposals, to_recheck } = std::mem::take(&mut retries);
-        candidates.extend(to_recheck);
-        node.metrics.totals.isr_checks.add(candidates.len() as u64);
+            () = sleep_until(retry_at), if !retries.is_empty() => {
+                let resent = retries.to_resend.len().min(STEP_MAX);
+                proposals.extend(retries.to_resend.drain(..resent));
+                backlog.add(std::mem::take(&mut retries.to_recheck).into_values(), false);
+            }
+            added = replication.isr_candidates.next() => backlog.add(added, false),
+            // Other tasks get their turn between two steps.
+            () = yield_now(), if !backlog.0.is_empty() => {}
+        }
+        let had_retries = !retries.is_empty();
 
+        let candidates = backlog.take(STEP_MAX - proposals.len());
+        node.metrics.totals.isr_checks.add(candidates.len() as u64);
         let now = node.platform.clock.instant();
         let image = node.image();
-        let check =
-            IsrCheck { replication: &replication, image: &image, now, lag_max, is_periodic };
-        let mut on_hung_disks = Vec::new();
-        for hosted in candidates {
-            match check.propose(&hosted, &mut active) {
+        let check = IsrCheck { replication: &replication, image: &image, now, lag_max };
+        for Candidate { hosted, is_periodic } in candidates {
+            match check.propose(&hosted, is_periodic, &mut active) {
                 Ok(Some(proposal)) => proposals.push(PendingProposal { hosted, proposal }),
-                Err(_) if is_in_service(&hosted) => on_hung_disks.push(hosted),
+                Err(_) if is_in_service(&hosted) => retries.recheck(hosted),
                 Ok(None) | Err(_) => {}
             }
         }
+        drop(image);
+        let unanswered = retries.to_resend.len();
         if !proposals.is_empty() {
-            retries = submit(&replication, proposals).await;
+            submit(&replication, proposals, &mut retries).await;
         }
-
-        // Candidates may repeat, and duplicates would pile up while a disk hangs.
-        on_hung_disks.sort_unstable_by_key(|hosted| hosted.key());
-        on_hung_disks.dedup_by_key(|hosted| hosted.key());
-        retries.to_recheck.extend(on_hung_disks);
+        if !had_retries || retries.to_resend.len() > unanswered {
+            retry_at = tokio::time::Instant::now() + RETRY_BACKOFF;
+        }
     }
 }
 
@@ -107,6 +166,7 @@ impl IsrCheck<'_> {
     fn propose(
         &self,
         hosted: &Arc<HostedPartition>,
+        is_periodic: bool,
         active: &mut ActivePartitions,
     ) -> Result<Option<IsrProposal>, ErrorCode> {
         let is_own_topic = self.image.is_own_topic(&hosted.id.topic);
@@ -127,7 +187,7 @@ impl IsrCheck<'_> {
 
         // Only the periodic check lets a partition become quiescent. Otherwise each record of a
         // busy partition would wake this task.
-        let is_quiescent = self.is_periodic && partition.try_quiesce();
+        let is_quiescent = is_periodic && partition.try_quiesce();
         if !is_quiescent {
             active.insert(hosted.key(), Arc::downgrade(hosted));
         } else if partition.has_others_in_sync() {
@@ -152,12 +212,18 @@ struct Retries {
     to_resend: Vec<PendingProposal>,
     /// The partitions that may need a new proposal: the last one was rejected, perhaps because the
     /// controller has newer metadata, or they could not be locked.
-    to_recheck: Vec<Arc<HostedPartition>>,
+    to_recheck: BTreeMap<Key, Arc<HostedPartition>>,
 }
 
 impl Retries {
     fn is_empty(&self) -> bool {
         self.to_resend.is_empty() && self.to_recheck.is_empty()
+    }
+
+    fn recheck(&mut self, hosted: Arc<HostedPartition>) {
+        if !hosted.is_retired() {
+            self.to_recheck.insert(hosted.key(), hosted);
+        }
     }
 
     /// Tells a partition that the controller has rejected its proposal, and schedules the retry.
@@ -166,7 +232,7 @@ impl Retries {
         let status =
             locked.map(|mut partition| partition.proposal_rejected(&mut pending.proposal, code));
         match status {
-            Ok(ProposalStatus::Rejected) => self.to_recheck.push(pending.hosted),
+            Ok(ProposalStatus::Rejected) => self.recheck(pending.hosted),
             Ok(ProposalStatus::Retry) => self.to_resend.push(pending),
             // The partition still counts the proposal as pending, so it must not be forgotten.
             Err(_) if is_in_service(&pending.hosted) => self.to_resend.push(pending),
@@ -176,8 +242,13 @@ impl Retries {
     }
 }
 
-/// Submits proposals to the controller in one request.
-async fn submit(replication: &Replication, mut proposals: Vec<PendingProposal>) -> Retries {
+/// Submits proposals to the controller in one request, and adds those that fail to `retries`.
+async fn submit(
+    replication: &Replication,
+    mut proposals: Vec<PendingProposal>,
+    retries: &mut Retries,
+) {
+    debug_assert!(proposals.len() <= STEP_MAX, "the work of one request is limited");
     let node = &replication.node;
     let mut partitions = Vec::with_capacity(proposals.len());
     for PendingProposal { hosted, proposal } in &proposals {
@@ -206,17 +277,21 @@ async fn submit(replication: &Replication, mut proposals: Vec<PendingProposal>) 
             for pending in &mut proposals {
                 pending.proposal.has_unanswered_attempt = true;
             }
-            return Retries { to_resend: proposals, to_recheck: Vec::new() };
+            retries.to_resend.extend(proposals);
+            return;
         }
     };
-    let mut retries = Retries::default();
+    let mut changed = 0;
     for (pending, outcome) in proposals.into_iter().zip(outcomes) {
         let partition = &pending.hosted.id;
         match outcome {
             // The new ISR takes effect with the next metadata image.
             Ok(state) => {
-                let in_sync: Vec<i32> = state.isr.iter().map(|node| node.get()).collect();
-                info!(%partition, ?in_sync, "the ISR of a partition changed");
+                changed += 1;
+                if changed <= LOGGED_MAX {
+                    let in_sync: Vec<i32> = state.isr.iter().map(|node| node.get()).collect();
+                    info!(%partition, ?in_sync, "the ISR of a partition changed");
+                }
             }
             Err(refusal) => {
                 debug!(%partition, %refusal, "the controller rejected an ISR change");
@@ -224,5 +299,7 @@ async fn submit(replication: &Replication, mut proposals: Vec<PendingProposal>) 
             }
         }
     }
-    retries
+    if changed > LOGGED_MAX {
+        info!(count = changed - LOGGED_MAX, "the ISRs of more partitions changed");
+    }
 }

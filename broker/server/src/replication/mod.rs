@@ -23,17 +23,18 @@
 mod balancer;
 mod fetcher;
 mod fetchers;
-pub(crate) mod handovers;
+mod handovers;
 mod isr;
 pub(crate) mod isr_candidates;
 pub(crate) mod leaderless;
 mod out_of_sync;
 mod session;
+pub(crate) mod stopping;
 mod unclean;
 mod verification;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use engine::metadata::Image;
 use platform::Tasks;
@@ -61,7 +62,9 @@ pub struct Replication {
     /// True once all replicas on this broker have been in sync since its start.
     caught_up: AtomicBool,
     /// True once the broker hands over all partitions, and no longer waits for share groups.
-    pub(crate) is_shutting_down: AtomicBool,
+    is_shutting_down: AtomicBool,
+    /// Grows whenever a handover ends, or the successor of a stopping broker fetches records.
+    handover_progress: AtomicU64,
 }
 
 impl Replication {
@@ -78,7 +81,28 @@ impl Replication {
             throttles: Throttles::default(),
             caught_up: AtomicBool::new(false),
             is_shutting_down: AtomicBool::new(false),
+            handover_progress: AtomicU64::new(0),
         }
+    }
+
+    /// Makes all seals permanent from now on, and ends the waits for share groups.
+    pub(crate) fn begin_shutdown(&self) {
+        self.is_shutting_down.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether [`Self::begin_shutdown`] was called.
+    pub(crate) fn is_shutting_down(&self) -> bool {
+        self.is_shutting_down.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether this broker is about to stop. It may still wait for share groups.
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.queues.is_stopping() || self.is_shutting_down()
+    }
+
+    /// Returns a number that changes whenever a handover makes progress.
+    pub(crate) fn handover_progress(&self) -> u64 {
+        self.handover_progress.load(Ordering::Relaxed)
     }
 
     /// Returns how many replicas on this broker have yet to catch up since it started. Once the

@@ -23,7 +23,8 @@ impl Entries {
     /// Adds the records of one decision.
     pub(super) fn add(&mut self, records: &[Record], level: MetadataVersion) {
         for record in records {
-            if self.last.len() >= ENTRY_BYTES && matches!(record, Record::PartitionChange(_)) {
+            let stands_alone = matches!(record, Record::PartitionChange(_) | Record::Handover(_));
+            if self.last.len() >= ENTRY_BYTES && stands_alone {
                 self.full.push(std::mem::take(&mut self.last));
             }
             framing::encode(std::slice::from_ref(record), level, &mut self.last);

@@ -72,6 +72,22 @@ fn after_the_time_limit_only_a_stop_moves_to_a_successor_that_lacks_records() {
 }
 
 #[test]
+fn a_stop_prefers_a_stopping_follower_with_all_records_to_a_successor_without() {
+    let mut harness = led_by_1();
+    for id in [3, 1] {
+        let stopping = Heartbeat { is_stopping: true, ..harness.heartbeat(id) };
+        harness.call(stopping).expect("a current epoch");
+    }
+    for leader in [1, 3] {
+        assert_eq!(leader_and_successor(&harness), (Some(1), Some(2)));
+        let without_successor = harness.sealed("logs", &[3]);
+        assert_eq!(harness.call(without_successor), Ok(()));
+        assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(leader)));
+        may_shut_down(&mut harness, 1);
+    }
+}
+
+#[test]
 fn a_reassignment_removes_the_leader_only_after_its_handover() {
     let mut harness = led_by_1();
     assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
