@@ -1,6 +1,7 @@
 //! Clusters of broker processes, with our own client.
 
 mod console;
+mod defaults;
 mod diagnostics;
 mod group_features;
 mod leadership;
