@@ -99,7 +99,7 @@ async fn after_one_broker_grows_to_three_the_advised_command_protects_all_topics
     follow_advice(&at, &finding);
     let repeated = run_sapwood(&at, &command.replace('\'', "")).expect("it can be repeated");
     assert_eq!(repeated, "no topic is left to raise to 3 replicas per partition\n");
-    await_rows(&[], || health(&at).into_iter().filter(|row| row.starts_with("warning")).collect());
+    await_finding(&at, "every topic tolerates the loss of a broker");
     wait::until("three voters", LIMIT, || (quorum(&cluster) == (3, 0)).then_some(()))
         .expect("the new nodes vote");
 
