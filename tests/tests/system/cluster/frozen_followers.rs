@@ -5,9 +5,13 @@ use std::io::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use protocol::messages::ElectLeadersRequest;
+use protocol::fields::text;
+use protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use protocol::messages::{BrokerId, CreateTopicsRequest, ElectLeadersRequest};
 use sapwood_tests::fixtures::cluster::{await_all_brokers, leader_and_isr, run_cli};
-use sapwood_tests::process::{Cluster, committed_numbers, run_sapwood, signal, wait};
+use sapwood_tests::process::{Cluster, committed_numbers, signal, wait};
 use sapwood_tests::raw_client::{RawClient, frame, one_record_of};
 
 use super::writers::{Ack, Writers};
@@ -76,6 +80,16 @@ fn a_stop_of_the_controller_whose_successor_is_frozen_pauses_for_less_than_a_sec
     }
 }
 
+#[test]
+#[ignore = "soak tier"]
+fn a_stop_whose_frozen_successor_has_never_fetched_pauses_for_less_than_a_second() {
+    for load in LOADS {
+        let fixture = Fixture::start(load);
+        signal::freeze(fixture.cluster.brokers[fixture.frozen - 1].pid());
+        fixture.check_stop(fixture.other, fixture.controller);
+    }
+}
+
 impl Fixture {
     fn start(load: Load) -> Self {
         let cluster = Cluster::start_with(3, |_, properties| {
@@ -99,10 +113,23 @@ impl Fixture {
     }
 
     fn create_topic(&self, replicas: [usize; 3]) {
-        let list = replicas.map(|id| id.to_string()).join(":");
+        let ids = replicas.map(|id| BrokerId(id.try_into().expect("a broker's id")));
         // The records have old timestamps.
-        let words = format!("topic create {TOPIC} --replica-assignment {list} -c retention.ms=-1");
-        run_sapwood(&self.cluster.bootstrap(), &words).expect("a topic");
+        let retention = CreatableTopicConfig::default()
+            .with_name(text("retention.ms"))
+            .with_value(Some(text("-1")));
+        let topic = CreatableTopic::default()
+            .with_name(text(TOPIC).into())
+            .with_num_partitions(-1)
+            .with_replication_factor(-1)
+            .with_assignments(vec![
+                CreatableReplicaAssignment::default().with_broker_ids(ids.into()),
+            ])
+            .with_configs(vec![retention]);
+        // The command line might ask the frozen broker.
+        let request = CreateTopicsRequest::default().with_topics(vec![topic]);
+        let response = RawClient::connect(self.address(self.controller)).call(7, &request);
+        assert_eq!(response.topics[0].error_code, 0, "{response:?}");
         self.await_whole_isr(replicas[0]);
     }
 
@@ -129,6 +156,8 @@ impl Fixture {
         let writers = Writers::default();
         writers.during(&[self.address(from), self.address(to)], &[TOPIC], || {
             writers.await_ack(|ack| ack.broker == self.address(from));
+            // Unless it is frozen already, the follower fetches first.
+            wait::pause(LAG);
             signal::freeze(frozen);
             if self.load == Load::AlsoAcksAll {
                 let request = one_record_of(TOPIC, u32::MAX.to_string().as_bytes(), 30_000);
