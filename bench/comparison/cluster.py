@@ -8,7 +8,7 @@ from .machine import free_port
 from .programs import confluent_kafka
 
 NODES = 3
-# Settings for both Sapwood and Kafka: three replicas, of which two must be in sync.
+# Three replicas, of which two must be in sync. These are Sapwood's defaults, so only the other brokers get them.
 SETTINGS = {
     "default.replication.factor": NODES,
     "min.insync.replicas": 2,
@@ -28,7 +28,8 @@ class Cluster:
         self.name = name
         self.sync = kind.sync
         self.nosync = kind.nosync
-        self.nodes = [kind(directory / str(number), SETTINGS, number, voters) for number in range(1, NODES + 1)]
+        settings = {} if name == "sapwood" else SETTINGS
+        self.nodes = [kind(directory / str(number), settings, number, voters) for number in range(1, NODES + 1)]
         self.address = self.nodes[0].address
 
     def start(self):

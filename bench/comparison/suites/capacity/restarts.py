@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ... import leaders
 from ...brokers import Sapwood
-from ...cluster import NODES, SETTINGS
+from ...cluster import NODES
 from ...machine import free_port
 from ...options import fixed, scaled
 from ...trial import Trial
@@ -147,8 +147,6 @@ def measure(part: str, trial: Trial) -> dict[str, float]:
     options = part.split("+")
 
     def configure(node: Sapwood) -> None:
-        for key in SETTINGS:
-            node.settings.pop(key, None)
         node.settings |= {"http.listener": f"127.0.0.1:{free_port()}", "metrics.partitions.max": 0}
         if "min-acks-1" in options:
             node.settings["min.acks"] = 1
