@@ -84,8 +84,8 @@ fn run(lab: &Lab, words: &str) -> String {
 
 fn start(brokers: u8, libraries: &[Library]) -> (Lab, Vec<(Role, &'static str, Client)>) {
     let lab = Lab::start(brokers, configure).expect("the cluster starts");
-    run(&lab, "topic create plain ledger --replica-assignment 1:2:3");
-    run(&lab, "topic create protected --replica-assignment 1:2:3 -c min.acks=all");
+    run(&lab, "topic create plain --replica-assignment 1:2:3 -c min.acks=1");
+    run(&lab, "topic create protected ledger --replica-assignment 1:2:3");
     let clients = start_clients(&lab, libraries);
     (lab, clients)
 }
