@@ -259,6 +259,8 @@ impl Target {
         let tls = listeners::add_tls(properties, &key_store).parse().expect("an address");
         let http = SocketAddr::from(([127, 0, 0, 1], free_port()));
         properties.set("http.listener", &http.to_string());
+        // By default, every produce request would take the path of `Workload::AcksAll`.
+        properties.set("min.acks", "1");
         Self { plain: properties.address(), tls, http, authority }
     }
 
