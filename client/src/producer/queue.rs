@@ -222,9 +222,11 @@ impl Queue {
     ) {
         self.remove_in_flight(&batch);
         batch.may_be_written |= !proves_unwritten(&error);
-        self.is_draining = true;
+        // Batches that were in flight together have failed for one reason, and count once.
+        if !std::mem::replace(&mut self.is_draining, true) || self.failures == 0 {
+            self.failures += 1;
+        }
         self.broken |= is_state_lost;
-        self.failures += 1;
         // Use a fixed value from the middle of the jitter range, since a single partition gains
         // little from randomness.
         self.not_before = Some(now + limits.backoff.wait(self.failures.min(8), 0.5));

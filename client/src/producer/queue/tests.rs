@@ -319,3 +319,18 @@ mod chaos {
         }
     }
 }
+
+#[test]
+fn batches_that_fail_together_raise_the_backoff_once() {
+    let backoff_after = |batches: usize| {
+        let mut fixture = Fixture::established();
+        for _ in 0..batches {
+            drop(fixture.append());
+        }
+        for batch in fixture.take_all() {
+            fixture.requeue(batch, ErrorCode::NotLeaderOrFollower, false);
+        }
+        fixture.queue.due(&fixture.limits, false).map(|due| due - fixture.now)
+    };
+    assert_eq!(backoff_after(5), backoff_after(1));
+}
