@@ -232,9 +232,11 @@ fn begin_step(replication: &Replication, handovers: &mut BTreeMap<Key, Handover>
         if sealed >= SEALED_MAX || (needs_steps && has_busy_step && !is_busy) {
             return;
         }
-        if handover.waits_for_silent_successor(replication)
-            || handover.waits_for_share_groups(replication)
-        {
+        if handover.waits_for_sign_of_life(replication) {
+            has_busy_step |= is_busy && handover.began.elapsed() < SILENCE;
+            continue;
+        }
+        if handover.waits_for_share_groups(replication) {
             continue;
         }
         handover.sealed_at = Some(Instant::now());
@@ -242,13 +244,6 @@ fn begin_step(replication: &Replication, handovers: &mut BTreeMap<Key, Handover>
         has_busy_step |= is_busy;
         sealed += 1;
     }
-}
-
-/// Returns whether a follower's next fetch is overdue, if this broker may have held back the
-/// response to its last one for this long.
-fn is_silent(replication: &Replication, follower: NodeId, held: Duration) -> bool {
-    let silent_for = replication.node.peers.lease.silent_for(follower);
-    silent_for.is_some_and(|time| time >= held + SILENCE)
 }
 
 /// Asks the controller to move these leaderships (step 5). The partitions stay sealed if that
@@ -275,13 +270,20 @@ async fn request_completion(replication: &Replication, partitions: Vec<SealedPar
 }
 
 impl Handover {
-    /// Returns whether the seal can wait, because it would only pause the producers for a successor
-    /// that does not fetch. A stopping broker finds another one instead.
-    fn waits_for_silent_successor(&self, replication: &Replication) -> bool {
+    /// Returns whether the seal waits for a fetch of the successor, which may have just frozen with
+    /// all records. Producers continue meanwhile.
+    fn waits_for_sign_of_life(&self, replication: &Replication) -> bool {
         let config = replication.node.config();
-        !replication.is_stopping()
-            && is_silent(replication, self.successor, config.replication.replica_fetch_wait_max)
-            && self.began.elapsed() < config.node.broker_session_timeout
+        let waited = self.began.elapsed();
+        let silent_for = replication.node.peers.lease.silent_for(self.successor);
+        let limit = config.replication.replica_fetch_wait_max + SILENCE;
+        if silent_for.unwrap_or(waited) >= limit {
+            // A stopping broker finds another successor. Otherwise, a seal would only pause the
+            // producers.
+            return !replication.is_stopping() && waited < config.node.broker_session_timeout;
+        }
+        // The next fetch of an idle cluster may take long, and nobody is waiting for the partition.
+        self.recent_bytes > 0 && silent_for.is_none_or(|time| time > waited)
     }
 
     /// Returns whether a share group holds records that the successor would deliver again, and
@@ -338,7 +340,9 @@ impl Handover {
         let mut silent = partition.in_sync_followers();
         silent.retain(|id| {
             let is_due = is_settled && !caught_up.contains(id);
-            is_silent(replication, *id, if is_due { Duration::ZERO } else { fetch_wait })
+            let limit = if is_due { SILENCE } else { fetch_wait + SILENCE };
+            let silent_for = replication.node.peers.lease.silent_for(*id);
+            silent_for.unwrap_or_else(|| self.began.elapsed()) >= limit
         });
 
         // The pending requests would wait for a silent follower until it is fenced.
