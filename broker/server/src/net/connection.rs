@@ -578,6 +578,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 }
 
 #[cfg(test)]
+mod late_append;
+#[cfg(test)]
 mod shared_locks;
+#[cfg(test)]
+mod test_node;
 #[cfg(test)]
 pub(crate) mod tests;
