@@ -137,9 +137,12 @@ impl NewCluster {
                 .set("listeners", &format!("{clients},CONTROLLER://127.0.0.1:{controller}"))
                 .set("controller.quorum.bootstrap.servers", "")
                 .set("controller.quorum.voters", &voters.join(","))
-                .set("default.replication.factor", &count.to_string())
                 .set("offsets.topic.replication.factor", &count.to_string())
                 .set("min.insync.replicas", &(count / 2 + 1).to_string());
+            // Three brokers get that by default.
+            if count != 3 {
+                properties.set("default.replication.factor", &count.to_string());
+            }
             change(id, &mut properties);
             Ok(properties)
         });
