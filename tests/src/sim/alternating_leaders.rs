@@ -17,7 +17,8 @@ use super::network::{Flow, PacketFault};
 use super::topics::topic;
 use super::world::{PORT, World};
 
-const NAME: &str = "alternating";
+/// The name of the topic, which has only two replicas.
+pub(super) const NAME: &str = "alternating";
 const ID: u32 = 95;
 
 /// The time for which the brokers are separated. The follower has left the ISR by then.
@@ -38,6 +39,7 @@ pub(super) async fn alternate_leaders(world: World, pair: [NodeId; 2], steps: u3
 async fn alternate(world: &World, mut pair: [NodeId; 2], steps: u32) -> Result<(), Error> {
     let admin = Admin::new(world.cluster(ID));
     let new = NewTopic { assignment: vec![pair.to_vec()], ..NewTopic::new(NAME) };
+    let new = new.config("min.acks", "1");
     admin.create_topics(&[new], false).await?;
     let topic_partition = TopicPartition { topic: topic(NAME), partition: PartitionIndex(0) };
     let options = ProducerOptions {

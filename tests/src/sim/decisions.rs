@@ -4,7 +4,7 @@
 use engine::metadata::{Image, Partition};
 use protocol::ids::{NodeId, TopicName};
 
-use super::shape::Shape;
+use super::shape::{Replication, Shape};
 
 /// Describes a rule that a partition breaks `now`, or has broken since the `last` check.
 pub(super) fn broken_rule(
@@ -18,7 +18,7 @@ pub(super) fn broken_rule(
     }
     if !now.eligible.is_empty()
         && !topic.is_internal()
-        && now.isr.len() >= in_sync_min(shape, image, topic)
+        && now.isr.len() >= in_sync_min(shape, image, topic, now)
     {
         return Some("waits for eligible replicas although enough are in sync");
     }
@@ -39,9 +39,16 @@ pub(super) fn has_deleted_last_spare(last: &Partition, now: &Partition) -> bool 
         && now.isr.len() < now.replicas.len().min(2)
 }
 
-fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
+fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName, partition: &Partition) -> usize {
     let own = image.configs().of_topic(topic).and_then(|values| values.get("min.insync.replicas"));
-    own.and_then(|value| value.parse().ok()).unwrap_or(shape.in_sync_min)
+    // Replicas that a reassignment is adding do not count yet.
+    let replicas = partition.replicas.len() - partition.reassignment.adding.len();
+    let of_cluster = match shape.replication {
+        Replication::Explicit { in_sync_min } => in_sync_min,
+        Replication::Defaults if replicas >= 3 => 2,
+        Replication::Defaults => 1,
+    };
+    own.and_then(|value| value.parse().ok()).unwrap_or(of_cluster)
 }
 
 /// Detects a reassignment that ended before a new replica was in sync. Skips the check if the

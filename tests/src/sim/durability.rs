@@ -1,6 +1,7 @@
 //! Durability, the most important invariant: every replica that the controller may elect has all
 //! [guaranteed](super::guaranteed) data on its disk. Guaranteed data means records that were
-//! acknowledged with `acks=all`, committed offsets, and transaction markers.
+//! acknowledged with `acks=all` or under the default `min.acks`, committed offsets, and transaction
+//! markers.
 //!
 //! At any moment, the controller may elect a member of the ISR or one of
 //! the eligible leader replicas (KIP-966). This module reads their disks directly, as a power cut
@@ -27,6 +28,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::checkpoints::recovery_points;
+use super::creations::Creations;
 use super::decisions::broken_rule;
 use super::guaranteed::{Guarantee, GuaranteedData, markers};
 use super::history::Event;
@@ -50,6 +52,7 @@ pub(super) struct Durability {
 #[derive(Default)]
 struct State {
     partitions: BTreeMap<TopicPartition, Watched>,
+    creations: Creations,
     /// The partitions that have lost their last complete replica.
     restarted: BTreeSet<TopicPartition>,
     /// The `restarted` partitions, plus those whose leader has lost its replica, and those that a
@@ -101,7 +104,7 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Registers a record that was acknowledged with `acks=all`.
+    /// Registers a record that was acknowledged as durable.
     pub(super) fn guarantee(
         &self,
         partition: &TopicPartition,
@@ -266,6 +269,12 @@ impl Durability {
         true
     }
 
+    /// Announces that the operator is going to unregister a broker. New topics may lack it from
+    /// then on.
+    pub(super) fn announce_unregistration(&self, id: NodeId) {
+        self.state.lock().creations.discount(id);
+    }
+
     /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss
     /// of that replica's disk.
     pub(super) fn set_reducing_replicas(&self, is_reducing_replicas: bool) {
@@ -293,6 +302,7 @@ impl Durability {
         let image = world.metadata.image();
         let mut state = self.state.lock();
         let found = state.find_violation(world, &image, all);
+        let found = found.or_else(|| state.creations.find_violation(&world.shape, &image));
         let found = found.or_else(|| all.then(|| state.invalid_recovery_point(world)).flatten());
         let found = found.or_else(|| state.is_quiescent.then(|| out_of_sync(&image)).flatten());
         if let Some(found) = found.filter(|_| !world.history.has_violation()) {

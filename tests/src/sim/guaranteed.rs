@@ -14,7 +14,7 @@ use super::saved::{Fact, SavedLog};
 /// The data that every replica of a partition must keep.
 #[derive(Default)]
 pub(super) struct GuaranteedData {
-    /// The records that were acknowledged with `acks=all`.
+    /// The records that were acknowledged with `acks=all`, or under the default `min.acks`.
     pub(super) records: BTreeMap<Offset, Guarantee>,
     /// The offset of the last commit that a group coordinator has returned to a client.
     pub(super) commit: Option<Offset>,

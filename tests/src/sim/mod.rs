@@ -22,6 +22,7 @@ mod alternating_leaders;
 mod check;
 mod checkpoints;
 mod clients;
+mod creations;
 mod decisions;
 mod dirs;
 mod durability;

@@ -16,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::clients::{ACTIONS, Action};
 use super::fault::{NodeFault, draw_kinds};
-use super::shape::Shape;
+use super::shape::{Replication, Shape};
 
 /// The delivery guarantee for a writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,8 +25,16 @@ pub(super) enum Guarantee {
     Once,
     /// acks=all: each acknowledged record is in the log, perhaps more than once.
     AtLeastOnce,
-    /// acks=1: each acknowledged record is in the log, unless the leader changed or lost power.
+    /// acks=1: with `min.acks=1`, each acknowledged record is in the log, unless the leader changed
+    /// or lost power.
     UntilPowerCut,
+}
+
+impl Guarantee {
+    /// Returns what a writer that asks for this guarantee gets from a cluster.
+    pub(super) fn given_by(self, shape: &Shape) -> Self {
+        if self == Self::UntilPowerCut && shape.has_defaults() { Self::AtLeastOnce } else { self }
+    }
 }
 
 /// The behavior of group members.
@@ -145,7 +153,13 @@ impl Plan {
     /// Draws the plan of this seed, for a single node or for a cluster.
     pub(super) fn of(seed: u64, is_cluster: bool) -> Self {
         let mut rng = SmallRng::seed_from_u64(seed);
-        let shape = if is_cluster { Shape::draw(&mut rng) } else { Shape::alone() };
+        let mut shape = if is_cluster { Shape::draw(&mut rng) } else { Shape::alone() };
+        // The lowest bit decides about the trash, and both values should occur with the defaults.
+        if seed & 2 != 0 {
+            shape.replication = Replication::Defaults;
+        } else if !is_cluster {
+            shape.replication = Replication::Explicit { in_sync_min: 1 };
+        }
         let is_long = !is_cluster || rng.random_ratio(1, 16);
         let length = Duration::from_secs(rng.random_range(if is_long { 8..30 } else { 4..10 }));
         let retentions = [None, None, Some(Duration::from_secs(4)), Some(Duration::from_secs(12))];
@@ -157,7 +171,7 @@ impl Plan {
         let copiers = [0, 0, 0, 1, 2][rng.random_range(0..5)];
         let mut plan = Self {
             settings: settings(&mut rng, &shape),
-            writers: writers(&mut rng, retention),
+            writers: writers(&mut rng, &shape, retention),
             retention,
             members,
             is_cooperative,
@@ -247,10 +261,12 @@ impl Plan {
                 NodeFault::SlowDisk { latency: duration, duration: gap },
             );
             add(gap, "lossy source", NodeFault::Blackout { downtime: gap, victim_downtime: gap });
+            // Otherwise the writer would wait for the slow disk.
+            self.shape.replication = Replication::Explicit { in_sync_min: 1 };
         } else {
             add(Duration::ZERO, "lossy source", NodeFault::LoseLastReplica { gap });
             // Otherwise consumers would not see the records that only the last replica has.
-            self.shape.in_sync_min = 1;
+            self.shape.replication = Replication::Explicit { in_sync_min: 1 };
         }
         self.faults.sort_by_key(|fault| fault.at);
     }
@@ -335,7 +351,7 @@ fn settings(rng: &mut SmallRng, shape: &Shape) -> Vec<String> {
     settings
 }
 
-fn writers(rng: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan> {
+fn writers(rng: &mut SmallRng, shape: &Shape, retention: Option<Duration>) -> Vec<WriterPlan> {
     let mut writer = |id, topic, guarantee| WriterPlan {
         id,
         topic,
@@ -353,7 +369,11 @@ fn writers(rng: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan> {
         writer(4, SETTINGS, Guarantee::Once),
         writer(5, METRICS, Guarantee::Once),
     ];
-    writers.retain(|one| one.id == 0 || one.topic == METRICS || rng.random_bool(0.4));
+    writers.retain(|one| {
+        let is_drawn = one.id == 0 || one.topic == METRICS || rng.random_bool(0.4);
+        // The defaults matter most to a writer with `acks=1`.
+        is_drawn || (one.guarantee == Guarantee::UntilPowerCut && shape.has_defaults())
+    });
     writers
 }
 

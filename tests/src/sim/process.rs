@@ -228,13 +228,9 @@ impl Process {
                 format!("listeners={listeners}"),
                 "controller.listener.names=CONTROLLER".to_owned(),
                 format!("controller.quorum.voters={}", voters.join(",")),
-                format!("default.replication.factor={}", shape.replicas()),
-                format!("offsets.topic.replication.factor={}", shape.replicas()),
-                format!("transaction.state.log.replication.factor={}", shape.replicas()),
-                format!("share.coordinator.state.topic.replication.factor={}", shape.replicas()),
-                format!("min.insync.replicas={}", shape.in_sync_min),
             ]);
         }
+        overrides.extend(shape.replication_settings());
         overrides.extend(self.settings.iter().cloned());
         let sources = Sources {
             file: None,

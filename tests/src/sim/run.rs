@@ -103,8 +103,9 @@ async fn simulate(seed: u64, scale: Scale) -> Outcome {
     }
 
     let events = world.history.events();
+    let guarantees = plan.writers.iter().map(|one| (one.id, one.guarantee.given_by(&plan.shape)));
     let evidence = Evidence {
-        guarantees: plan.writers.iter().map(|writer| (writer.id, writer.guarantee)).collect(),
+        guarantees: guarantees.collect(),
         events: &events,
         logs: found.written(),
         copies: found.copies(),

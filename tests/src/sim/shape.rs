@@ -39,6 +39,15 @@ impl Role {
     }
 }
 
+/// The settings that decide how many copies an acknowledged record has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Replication {
+    /// No replication factor, `min.insync.replicas` or `min.acks` is set.
+    Defaults,
+    /// `min.acks=1`, this `min.insync.replicas`, and [`Shape::replicas`] for all factors.
+    Explicit { in_sync_min: usize },
+}
+
 /// The machines of a simulated cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Shape {
@@ -46,8 +55,7 @@ pub(super) struct Shape {
     pub(super) roles: Vec<Role>,
     /// The number of log dirs of each node, each on a disk of its own.
     pub(super) log_dirs: usize,
-    /// `min.insync.replicas`.
-    pub(super) in_sync_min: usize,
+    pub(super) replication: Replication,
     /// The maximum latency between two machines. Some bugs only show if it is high.
     pub(super) latency_max: Duration,
     /// The longest duration of blocking work, such as a sync, on a healthy disk.
@@ -64,7 +72,8 @@ impl Shape {
     pub(super) fn alone() -> Self {
         let latency_max = FAST;
         let work_max = FAST;
-        Self { roles: vec![Role::Both], log_dirs: 1, in_sync_min: 1, latency_max, work_max }
+        let replication = Replication::Defaults;
+        Self { roles: vec![Role::Both], log_dirs: 1, replication, latency_max, work_max }
     }
 
     /// Draws a cluster. Three nodes with both roles are the most common, and the cheapest.
@@ -88,7 +97,28 @@ impl Shape {
         };
         let latency_max = time(&[20, 100]);
         let work_max = time(&[15, 60]);
-        Self { roles, log_dirs, in_sync_min, latency_max, work_max }
+        let replication = Replication::Explicit { in_sync_min };
+        Self { roles, log_dirs, replication, latency_max, work_max }
+    }
+
+    /// Returns whether the brokers have the default settings for replication. A record that they
+    /// acknowledge with `acks=1` is then as durable as one with `acks=all`.
+    pub(super) fn has_defaults(&self) -> bool {
+        self.replication == Replication::Defaults
+    }
+
+    /// Returns the settings (`key=value`) for its [`Replication`].
+    pub(super) fn replication_settings(&self) -> Vec<String> {
+        let Replication::Explicit { in_sync_min } = self.replication else { return Vec::new() };
+        let replicas = self.replicas();
+        vec![
+            format!("default.replication.factor={replicas}"),
+            format!("offsets.topic.replication.factor={replicas}"),
+            format!("transaction.state.log.replication.factor={replicas}"),
+            format!("share.coordinator.state.topic.replication.factor={replicas}"),
+            format!("min.insync.replicas={in_sync_min}"),
+            "min.acks=1".to_owned(),
+        ]
     }
 
     pub(super) fn brokers(&self) -> Vec<NodeId> {

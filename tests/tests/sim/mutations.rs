@@ -76,6 +76,11 @@ fn test_of(by: By) -> &'static str {
         By::Registry => "registered_schemas",
         By::Queues => "queues_hand_out_work",
         By::Handovers => "planned_changes",
+        By::SlowNodes => "slow_nodes",
+        By::ClusterStops => "stops_of_all_nodes",
+        By::Formation => "a_forming_cluster",
+        By::LostBroker => "a_lost_broker",
+        By::CutLinks => "cut_links",
         By::NetworkPartitions => "network_partitions_keep",
         By::DamagedObjects => "damaged_objects",
     }
@@ -98,6 +103,11 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         | By::Registry
         | By::Queues
         | By::Handovers
+        | By::SlowNodes
+        | By::ClusterStops
+        | By::Formation
+        | By::LostBroker
+        | By::CutLinks
         | By::NetworkPartitions
         | By::DamagedObjects => ["--workspace", "scenarios"],
     };

@@ -156,6 +156,7 @@ impl Operator {
             Action::Unregister => {
                 let id = *self.brokers.choose(&mut self.rng).expect("not empty");
                 self.log_event(&format!("unregisters broker {id}"));
+                self.world.durability.announce_unregistration(id);
                 let _ = self.admin.unregister_broker(id).await;
             }
             Action::Trim => self.trim().await,

@@ -36,7 +36,8 @@ pub(in crate::sim) async fn write_while(
     };
     let topic = TopicName::new(plan.topic).expect("a valid topic name");
     let mut pending_deliveries = JoinSet::new();
-    let is_safe = plan.guarantee != Guarantee::UntilPowerCut;
+    let is_safe = plan.guarantee.given_by(&world.shape) != Guarantee::UntilPowerCut;
+    let is_shipper = plan.guarantee == Guarantee::UntilPowerCut;
     let mut number = 0;
     while continues() {
         for _ in 0..rng.random_range(1..=plan.burst) {
@@ -59,15 +60,11 @@ pub(in crate::sim) async fn write_while(
                                 }
                                 Event::Acknowledged { record_id, partition, offset }
                             }
-                            Err(error) => {
-                                Event::SendFailed { record_id, reason: error.to_string() }
-                            }
+                            Err(error) => failure(&world, is_shipper, record_id, &error),
                         });
                     });
                 }
-                Err(error) => {
-                    world.log_event(Event::SendFailed { record_id, reason: error.to_string() })
-                }
+                Err(error) => world.log_event(failure(&world, is_shipper, record_id, &error)),
             }
         }
         sleep(Duration::from_millis(rng.random_range(1..900))).await;
@@ -75,6 +72,15 @@ pub(in crate::sim) async fn write_while(
     producer.flush().await;
     while pending_deliveries.join_next().await.is_some() {}
     producer.close().await;
+}
+
+/// Returns the event for a record that has failed. A log shipper would drop it unless the error is
+/// retriable, so any other error is a violation.
+fn failure(world: &World, is_shipper: bool, record_id: RecordId, error: &Error) -> Event {
+    if is_shipper && !error.is_retriable() {
+        world.record_violation(format!("a shipper has to drop {record_id}: {error}"));
+    }
+    Event::SendFailed { record_id, reason: error.to_string() }
 }
 
 /// Queues a record. A producer that has never reached its cluster fails at once, and a supervisor

@@ -81,3 +81,55 @@ pub(super) const MUTATIONS: &[Mutation] = &[
         wrong: "false",
     },
 ];
+
+pub(super) const MUTATIONS_OF_DEFAULTS_AND_STOPS: &[Mutation] = &[
+    Mutation {
+        description: "a new topic has one replica (was a real bug)",
+        by: By::Formation,
+        file: "protocol/src/replication.rs",
+        place: "«brokers.clamp(1, SAFE_REPLICAS)»",
+        wrong: "1",
+    },
+    Mutation {
+        description: "a cluster that is still forming creates topics",
+        by: By::Formation,
+        file: "broker/engine/src/controller/formation.rs",
+        place: "if «registered >= SAFE_REPLICAS» {",
+        wrong: "true",
+    },
+    Mutation {
+        description: "one of three replicas may acknowledge alone (was a real bug)",
+        by: By::LostBroker,
+        file: "protocol/src/replication.rs",
+        place: "if «replicas >= SAFE_REPLICAS» {",
+        wrong: "false",
+    },
+    Mutation {
+        description: "a broker without a successor stops before its followers have caught up (was a real bug)",
+        by: By::ClusterStops,
+        file: "broker/server/src/replication/stopping.rs",
+        place: "if «is_fetching(id)» {",
+        wrong: "false",
+    },
+    Mutation {
+        description: "a slow reply of the controller counts as none (was a real bug)",
+        by: By::SlowNodes,
+        file: "broker/server/src/lifecycle/shutdown.rs",
+        place: "send_heartbeat(broker, phase, «session»)",
+        wrong: "Duration::from_millis(500)",
+    },
+    Mutation {
+        description: "a handover waits for a frozen follower (was a real bug)",
+        by: By::SlowNodes,
+        file: "broker/server/src/replication/handovers.rs",
+        place: "«silent_for.unwrap_or_else(|| self.began.elapsed()) >= limit»",
+        wrong: "false",
+    },
+    Mutation {
+        description: "a controller stays active although another voter reaches more brokers (was a real bug)",
+        by: By::CutLinks,
+        file: "broker/raft/src/reach.rs",
+        place: "if «suspects.is_empty()» {",
+        wrong: "true",
+    },
+];

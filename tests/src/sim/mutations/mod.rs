@@ -51,6 +51,16 @@ pub enum By {
     Queues,
     /// Planned changes of leader.
     Handovers,
+    /// Planned changes beside a slow controller or a frozen follower.
+    SlowNodes,
+    /// Stops of all nodes together.
+    ClusterStops,
+    /// Clients of a cluster that is still forming.
+    Formation,
+    /// The loss of one broker, with the default settings.
+    LostBroker,
+    /// One or two cut links.
+    CutLinks,
     /// Network partitions.
     NetworkPartitions,
     /// A store that loses, empties and corrupts objects.
@@ -109,6 +119,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         leadership::MUTATIONS,
         tiers::MUTATIONS_OF_DAMAGE,
         registry::MUTATIONS_OF_ELECTIONS,
+        leadership::MUTATIONS_OF_DEFAULTS_AND_STOPS,
     ]
     .into_iter()
     .flatten()

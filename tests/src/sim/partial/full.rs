@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use rand::RngExt;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::harness::{Harness, PROMPTLY};
+use super::harness::{EXPLICIT, Harness, PROMPTLY};
 use crate::sim::shape::Role::Both;
 
 #[derive(Clone, Copy, Debug)]
@@ -35,7 +35,10 @@ const RECORDS: usize = 30;
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let remedy = REMEDIES[case % REMEDIES.len()];
     let victims = VICTIMS[case / REMEDIES.len() % VICTIMS.len()];
-    harness.acks = if case == CASES - 1 { Acks::Leader } else { Acks::All };
+    if case == CASES - 1 {
+        harness.acks = Acks::Leader;
+        harness.replication = EXPLICIT;
+    }
     let reserve = format!("storage.min.free.bytes={RESERVE}");
     harness.start((remedy, victims, harness.acks), (&[Both; 3], 1), &[&reserve]).await?;
     let topic_partition =

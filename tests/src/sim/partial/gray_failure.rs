@@ -58,7 +58,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
         (*CLUSTERS.choose(&mut harness.rng).expect("not empty"), harness.rng.random_range(1..3));
     let metadata = format!("metadata.log.dir={METADATA_DIR}");
     harness.start((gray_failure, is_active), shape, &[&metadata]).await?;
-    let active = harness.node(NodeId(1)).broker().controller().leader().context("no controller")?;
+    let active = harness.active_controller()?;
     let mut healthy = harness.world.shape.brokers();
     let faulty = *healthy.iter().rfind(|id| (**id == active) == is_active).expect("several nodes");
     healthy.retain(|id| *id != faulty);

@@ -1,21 +1,17 @@
-//! Planned changes of leader neither lose nor duplicate a line, even with `acks=1`
+//! Planned changes of leader neither lose nor duplicate a line, even with `min.acks=1`
 //! (docs/decisions/handovers.md).
 
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use client::admin::{NewTopic, ReplicationFactor};
-use client::producer::Acks;
 use protocol::ids::{NodeId, TopicPartition};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use tokio::time::sleep;
 
 use super::harness::{Harness, SESSION};
-use super::shipper::Shipper;
-use crate::sim::network::{Flow, PacketFault};
+use super::shipper::{MinAcks, Shipper};
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
-use crate::sim::world::PORT;
 
 /// A planned change of leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,12 +50,12 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let replicas = harness.world.shape.brokers()[..3].to_vec();
     let mut partitions = Vec::new();
     let mut shippers = Vec::new();
-    // With `acks=all`, a line is duplicated if the leader steps down before it has responded.
-    for (name, acks) in [("quick", Acks::Leader), ("safe", Acks::All)] {
-        let partition = harness.create(NewTopic::new(name), &replicas).await?;
+    // With `min.acks=all`, a line is duplicated if the leader steps down before it has responded.
+    for min_acks in [MinAcks::One, MinAcks::All] {
         let interval = Duration::from_millis(harness.rng.random_range(5..40));
-        shippers.push(Shipper::start(harness, &partition, acks, interval)?);
-        partitions.push(partition);
+        let shipper = Shipper::start(harness, min_acks, &replicas, interval).await?;
+        partitions.push(shipper.partition.clone());
+        shippers.push(shipper);
     }
     for change in [first, second] {
         delay_replication(harness);
@@ -79,19 +75,12 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     Ok(())
 }
 
-/// Lets the followers lag for a while, as on an overloaded machine. The controllers stay quick.
+/// Lets the followers lag for a while, as on an overloaded machine.
 ///
 /// The lag has to end, because a follower that is always behind the others never rejoins the ISR.
 fn delay_replication(harness: &mut Harness) {
-    let world = &harness.world;
-    for from in world.shape.brokers() {
-        for to in world.shape.brokers() {
-            let flow = Flow::to_port(&world.host(from), &world.host(to), PORT);
-            let delay = Duration::from_millis(harness.rng.random_range(0..60));
-            world.network.add_fault(&[flow], PacketFault::Delay(delay));
-        }
-    }
-    let network = world.network.clone();
+    harness.delay_replication(0..60);
+    let network = harness.world.network.clone();
     tokio::spawn(async move {
         sleep(Duration::from_secs(4)).await;
         network.heal_all();
@@ -114,18 +103,18 @@ async fn carry_out(
             harness.start_stopped().await?;
         }
         Change::Election => {
-            reassign(harness, partitions, &leader_last).await?;
+            harness.reassign(partitions, &leader_last).await?;
             for partition in partitions {
                 harness.elect_preferred(partition).await?;
             }
         }
         Change::Balancing => {
-            reassign(harness, partitions, &leader_last).await?;
+            harness.reassign(partitions, &leader_last).await?;
             await_successor(harness, &partitions[0], leader).await?;
         }
         Change::Reassignment => {
-            reassign(harness, partitions, &followers).await?;
-            reassign(harness, partitions, &leader_last).await?;
+            harness.reassign(partitions, &followers).await?;
+            harness.reassign(partitions, &leader_last).await?;
         }
         Change::FullDisk => {
             let disk = harness.world.disk(leader);
@@ -145,27 +134,4 @@ async fn await_successor(
     leader: NodeId,
 ) -> Result<()> {
     harness.until(partition, "another leader", |now| now.leader != Some(leader)).await
-}
-
-/// Gives partitions these replicas, and waits for that.
-async fn reassign(
-    harness: &Harness,
-    partitions: &[TopicPartition],
-    replicas: &[NodeId],
-) -> Result<()> {
-    let mut targets = Vec::new();
-    for partition in partitions {
-        targets.push((partition.clone(), Some(replicas.to_vec())));
-    }
-    for (_, begun) in harness.admin().reassign_each(&targets, ReplicationFactor::MayChange).await? {
-        begun?;
-    }
-    for partition in partitions {
-        harness
-            .until(partition, "its new replicas", |now| {
-                now.reassignment.is_none() && *now.replicas == *replicas
-            })
-            .await?;
-    }
-    Ok(())
 }

@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use client::admin::{Admin, Election, NewTopic};
+use client::admin::{Admin, Election, NewTopic, ReplicationFactor};
+use client::connection::Connection;
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::{CommittedOffset, GroupOffsets, Isolation, OffsetAt};
 use client::producer::{Acks, Producer, ProducerOptions, Record};
@@ -25,11 +27,12 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::sim::fleet::Fleet;
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
+use crate::sim::network::{Flow, PacketFault};
 use crate::sim::process::{Crash, Process};
 use crate::sim::replicas;
-use crate::sim::shape::{Role, Shape};
+use crate::sim::shape::{Replication, Role, Shape};
 use crate::sim::topics::topic;
-use crate::sim::world::World;
+use crate::sim::world::{PORT, World};
 
 /// The default of `broker.session.timeout.ms`.
 pub(super) const SESSION: Duration = Duration::from_secs(9);
@@ -39,6 +42,12 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const PROMPTLY: Duration = Duration::from_secs(4);
 /// One group for each coordinator.
 pub(super) const GROUPS: [&str; 3] = ["a", "b", "c"];
+
+/// The settings of a cluster that does not have the defaults.
+pub(super) const EXPLICIT: Replication = Replication::Explicit { in_sync_min: 2 };
+
+/// The purpose of the random number that selects the [`Replication`].
+const REPLICATION_PURPOSE: u64 = 8_000;
 
 /// The values in a log, by offset.
 pub(super) type Values = BTreeMap<Offset, Option<Bytes>>;
@@ -51,6 +60,8 @@ pub(super) struct Harness {
     pub(super) case: String,
     /// The node that clients do not bootstrap from.
     pub(super) avoided: Option<NodeId>,
+    /// The settings of the cluster that [`Self::start`] starts. Half of the seeds have the defaults.
+    pub(super) replication: Replication,
     pub(super) acks: Acks,
     pub(super) acknowledged: BTreeMap<TopicPartition, Values>,
     pub(super) fault_counts: FaultCounts,
@@ -65,33 +76,51 @@ impl Harness {
     pub(super) fn on(world: World, settings: &[String]) -> Self {
         let fleet = Fleet::new(&world, settings);
         let rng = SmallRng::seed_from_u64(world.seed);
+        let has_defaults = SmallRng::seed_from_u64(world.seed_of(REPLICATION_PURPOSE)).random();
         Self {
             world,
             fleet,
             rng,
             case: String::new(),
             avoided: None,
+            replication: if has_defaults { Replication::Defaults } else { EXPLICIT },
             acks: Acks::All,
             acknowledged: BTreeMap::new(),
             fault_counts: FaultCounts::new(),
         }
     }
 
-    /// Starts a cluster with `min.insync.replicas=2`.
+    /// Starts a cluster.
     pub(super) async fn start(
+        &mut self,
+        case: impl Debug,
+        machines: (&[Role], usize),
+        settings: &[&str],
+    ) -> Result<()> {
+        self.prepare(case, machines, settings);
+        self.start_stopped().await
+    }
+
+    /// Creates the machines and nodes of a cluster. None runs yet.
+    pub(super) fn prepare(
         &mut self,
         case: impl Debug,
         (roles, log_dirs): (&[Role], usize),
         settings: &[&str],
-    ) -> Result<()> {
-        self.case = format!("{case:?} on {roles:?} with {log_dirs} log dirs");
+    ) {
+        let replication = match self.replication {
+            Replication::Explicit { .. } if roles.len() == 1 => {
+                Replication::Explicit { in_sync_min: 1 }
+            }
+            wanted => wanted,
+        };
+        self.case = format!("{case:?} on {roles:?} with {log_dirs} log dirs and {replication:?}");
         let latency_max = Duration::from_millis(self.rng.random_range(1..10));
         let roles = roles.to_vec();
-        let shape = Shape { roles, log_dirs, in_sync_min: 2, latency_max, ..Shape::alone() };
+        let shape = Shape { roles, log_dirs, replication, latency_max, ..Shape::alone() };
         self.world = World::new(self.world.seed, shape);
         let settings: Vec<_> = settings.iter().map(ToString::to_string).collect();
         self.fleet = Fleet::new(&self.world, &settings);
-        self.start_stopped().await
     }
 
     pub(super) async fn start_stopped(&mut self) -> Result<()> {
@@ -112,6 +141,31 @@ impl Harness {
 
     pub(super) fn node(&mut self, id: NodeId) -> &mut Process {
         self.fleet.processes.iter_mut().find(|process| process.id == id).expect("the node exists")
+    }
+
+    /// Returns the active controller. All nodes must be running.
+    pub(super) fn active_controller(&mut self) -> Result<NodeId> {
+        self.node(NodeId(1)).broker().controller().leader().context("no controller")
+    }
+
+    /// Opens a connection to this broker, as a client.
+    pub(super) async fn connect(&self, broker: NodeId) -> Result<Connection> {
+        let options = self.world.options(vec![broker], 1, TIMEOUT);
+        let connector = &*options.platform.connector;
+        Ok(Connection::connect(connector, &options.bootstrap[0], &options.connection).await?)
+    }
+
+    /// Delays the packets between all brokers' ports for clients, each direction by a random time
+    /// in this range. Followers then lag, while the controllers stay quick.
+    pub(super) fn delay_replication(&mut self, delays_ms: Range<u64>) {
+        let world = &self.world;
+        for from in world.shape.brokers() {
+            for to in world.shape.brokers() {
+                let flow = Flow::to_port(&world.host(from), &world.host(to), PORT);
+                let delay = Duration::from_millis(self.rng.random_range(delays_ms.clone()));
+                world.network.add_fault(&[flow], PacketFault::Delay(delay));
+            }
+        }
     }
 
     pub(super) fn log_event(&self, what: impl Into<String>) {
@@ -252,6 +306,29 @@ impl Harness {
             self.partition(topic_partition)
         );
         Ok(found)
+    }
+
+    /// Gives partitions these replicas, and waits for that.
+    pub(super) async fn reassign(
+        &self,
+        partitions: &[TopicPartition],
+        replicas: &[NodeId],
+    ) -> Result<()> {
+        let mut targets = Vec::new();
+        for partition in partitions {
+            targets.push((partition.clone(), Some(replicas.to_vec())));
+        }
+        for (_, begun) in self.admin().reassign_each(&targets, ReplicationFactor::MayChange).await?
+        {
+            begun?;
+        }
+        for partition in partitions {
+            self.until(partition, "its new replicas", |now| {
+                now.reassignment.is_none() && *now.replicas == *replicas
+            })
+            .await?;
+        }
+        Ok(())
     }
 
     /// Makes the first replica the leader, once all replicas are in sync.

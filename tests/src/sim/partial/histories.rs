@@ -11,7 +11,7 @@ use storage::disk::Work;
 use tokio::time::sleep;
 
 use super::damage::damage_oldest_segment;
-use super::harness::{Harness, PROMPTLY, SESSION, TIMEOUT};
+use super::harness::{EXPLICIT, Harness, PROMPTLY, SESSION, TIMEOUT};
 use crate::sim::network::{Flow, PacketFault};
 use crate::sim::process::Crash;
 use crate::sim::saved::SavedLogs;
@@ -36,6 +36,8 @@ const BOTH: &[NodeId] = &[FIRST, SECOND];
 
 pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let settings = [if case == 5 { "log.roll.ms=900" } else { "log.cleaner.backoff.ms=500" }];
+    // The histories need `acks=1`, or a minimum of two on two replicas.
+    harness.replication = EXPLICIT;
     harness.start(NAMES[case], (&[Broker, Broker, Controller], 1), &settings).await?;
     let logs = NewTopic::new("logs");
     let lenient = logs.clone().config("min.insync.replicas", "1");

@@ -7,7 +7,10 @@
 
 mod backups;
 mod budgets;
+mod cluster_stops;
+mod cut_links;
 mod damage;
+mod formation;
 mod full;
 mod gray_failure;
 mod handovers;
@@ -15,17 +18,20 @@ mod harness;
 mod histories;
 mod large_store;
 mod losses;
+mod lost_broker;
 mod network_partitions;
 mod objects;
 mod queues;
 mod registry;
 mod shipper;
+mod slow_nodes;
 mod tiered_features;
 mod tiers;
 mod undelete;
 
 use std::time::Duration;
 
+use anyhow::Result;
 use tokio::time::timeout;
 
 use self::harness::Harness;
@@ -63,6 +69,16 @@ pub enum PartialFailure {
     Queues,
     /// Leaders change as planned, while shippers write without idempotence.
     Handovers,
+    /// Leaders change as planned, while the controller is slow or a follower is frozen.
+    SlowNodes,
+    /// All nodes stop together, while shippers write.
+    ClusterStops,
+    /// Clients create topics while the nodes of a new cluster start one by one.
+    Formation,
+    /// A leader loses its disk, in a cluster with the default settings.
+    LostBroker,
+    /// One or two links fail, but some controller still reaches every node.
+    CutLinks,
     /// Some links between the nodes fail, while clients reach all of them.
     NetworkPartitions,
     /// The store loses, empties and corrupts objects.
@@ -88,6 +104,11 @@ impl PartialFailure {
             Self::Registry => registry::CASES,
             Self::Queues => queues::CASES,
             Self::Handovers => handovers::CASES,
+            Self::SlowNodes => slow_nodes::CASES.len(),
+            Self::ClusterStops => cluster_stops::CASES.len(),
+            Self::Formation => formation::CASES.len(),
+            Self::LostBroker => lost_broker::STOPPED_FOLLOWERS.len(),
+            Self::CutLinks => cut_links::CASES.len(),
             Self::NetworkPartitions => network_partitions::CASES,
             Self::DamagedObjects => objects::CASES,
             Self::LargeStore => 1,
@@ -113,7 +134,13 @@ impl PartialFailure {
             Self::Backups => "a consistent backup restores a state that the cluster could have had",
             Self::Registry => "the registry keeps its schemas, and gives no id to two of them",
             Self::Queues => "a queue delivers jobs as documented",
-            Self::Handovers => "a planned change of leader loses and duplicates nothing",
+            Self::Handovers | Self::SlowNodes => {
+                "a planned change of leader loses and duplicates nothing"
+            }
+            Self::ClusterStops => "a stop of all nodes loses nothing",
+            Self::Formation => "a new cluster creates no topic with too few replicas",
+            Self::LostBroker => "an acknowledged line survives the loss of any one broker",
+            Self::CutLinks => "replicas that reach each other serve",
             Self::NetworkPartitions => {
                 "a network partition keeps no client from a working leader, and loses few records"
             }
@@ -134,39 +161,7 @@ impl PartialFailure {
 
 pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
     let mut harness = Harness::new(seed);
-    let case = usize::try_from(seed % failure.cases()).expect("there are few cases");
-    let run = async {
-        match failure {
-            PartialFailure::GrayFailure => gray_failure::run(&mut harness, case).await,
-            PartialFailure::Damage => damage::run(&mut harness, case).await,
-            PartialFailure::FullDisks => full::run(&mut harness, case).await,
-            PartialFailure::History => histories::run(&mut harness, case).await,
-            PartialFailure::Budgets => {
-                Box::pin(budgets::run(&mut harness, budgets::CASES[case])).await
-            }
-            PartialFailure::Losses => {
-                Box::pin(losses::run(&mut harness, losses::CASES[case])).await
-            }
-            PartialFailure::Tiers => Box::pin(tiers::run(&mut harness, case)).await,
-            PartialFailure::Registry => Box::pin(registry::run(&mut harness, case)).await,
-            PartialFailure::Queues => Box::pin(queues::run(&mut harness, case)).await,
-            PartialFailure::Handovers => Box::pin(handovers::run(&mut harness, case)).await,
-            PartialFailure::NetworkPartitions => {
-                Box::pin(network_partitions::run(&mut harness, case)).await
-            }
-            PartialFailure::DamagedObjects => Box::pin(objects::run(&mut harness, case)).await,
-            PartialFailure::LargeStore => Box::pin(large_store::run(&mut harness)).await,
-            PartialFailure::TieredFeatures => {
-                Box::pin(tiered_features::run(&mut harness, tiered_features::CASES[case])).await
-            }
-            PartialFailure::Backups => {
-                Box::pin(backups::run(&mut harness, backups::CASES[case])).await
-            }
-            PartialFailure::Undelete => {
-                Box::pin(undelete::run(&mut harness, undelete::CASES[case])).await
-            }
-        }
-    };
+    let run = run_case(&mut harness, failure);
     match timeout(failure.timeout(), run).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => harness.world.record_violation(format!("{error:#}")),
@@ -182,4 +177,42 @@ pub(super) async fn simulate(seed: u64, failure: PartialFailure) -> Outcome {
     let fault_counts = std::mem::take(&mut harness.fault_counts);
     harness.end().await;
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }
+}
+
+/// Runs the case that the seed selects.
+async fn run_case(harness: &mut Harness, failure: PartialFailure) -> Result<()> {
+    let case = usize::try_from(harness.world.seed % failure.cases()).expect("there are few cases");
+    match failure {
+        PartialFailure::GrayFailure => gray_failure::run(harness, case).await,
+        PartialFailure::Damage => damage::run(harness, case).await,
+        PartialFailure::FullDisks => full::run(harness, case).await,
+        PartialFailure::History => histories::run(harness, case).await,
+        PartialFailure::Budgets => Box::pin(budgets::run(harness, budgets::CASES[case])).await,
+        PartialFailure::Losses => Box::pin(losses::run(harness, losses::CASES[case])).await,
+        PartialFailure::Tiers => Box::pin(tiers::run(harness, case)).await,
+        PartialFailure::Registry => Box::pin(registry::run(harness, case)).await,
+        PartialFailure::Queues => Box::pin(queues::run(harness, case)).await,
+        PartialFailure::Handovers => Box::pin(handovers::run(harness, case)).await,
+        PartialFailure::SlowNodes => {
+            Box::pin(slow_nodes::run(harness, slow_nodes::CASES[case])).await
+        }
+        PartialFailure::ClusterStops => {
+            Box::pin(cluster_stops::run(harness, cluster_stops::CASES[case])).await
+        }
+        PartialFailure::Formation => {
+            Box::pin(formation::run(harness, formation::CASES[case])).await
+        }
+        PartialFailure::LostBroker => {
+            Box::pin(lost_broker::run(harness, lost_broker::STOPPED_FOLLOWERS[case])).await
+        }
+        PartialFailure::CutLinks => Box::pin(cut_links::run(harness, cut_links::CASES[case])).await,
+        PartialFailure::NetworkPartitions => Box::pin(network_partitions::run(harness, case)).await,
+        PartialFailure::DamagedObjects => Box::pin(objects::run(harness, case)).await,
+        PartialFailure::LargeStore => Box::pin(large_store::run(harness)).await,
+        PartialFailure::TieredFeatures => {
+            Box::pin(tiered_features::run(harness, tiered_features::CASES[case])).await
+        }
+        PartialFailure::Backups => Box::pin(backups::run(harness, backups::CASES[case])).await,
+        PartialFailure::Undelete => Box::pin(undelete::run(harness, undelete::CASES[case])).await,
+    }
 }

@@ -2,8 +2,8 @@
 //! (docs/decisions/leases.md). As long as a majority stays connected:
 //!
 //! 1. No client is kept away from a working leader or coordinator for more than [`PAUSE_MAX`].
-//! 2. With `min.acks=all`, no acknowledged line is lost.
-//! 3. With `acks=1`, only the lines of the first session timeout may be lost.
+//! 2. With `min.acks=all`, the default, no acknowledged line is lost.
+//! 3. With `min.acks=1`, only the lines of the first session timeout may be lost.
 //! 4. A transactional producer gets no fatal error.
 //! 5. A replaced coordinator does not answer from its old state.
 
@@ -11,10 +11,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use client::admin::NewTopic;
-use client::connection::Connection;
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
-use client::producer::{Acks, Producer, ProducerOptions, Record};
+use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, Error};
 use futures::future::try_join_all;
 use protocol::control::Outcome;
@@ -27,7 +26,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::harness::{GROUPS, Harness, SESSION, TIMEOUT};
-use super::shipper::{LINE_BYTES, Shipper};
+use super::shipper::{LINE_BYTES, MinAcks, Shipper};
 use crate::sim::network::{Flow, PacketFault};
 use crate::sim::process::Crash;
 use crate::sim::shape::Role::{self, Both, Broker, Controller};
@@ -93,15 +92,13 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     brokers.shuffle(&mut harness.rng);
     harness.log_event(format!("the network partition separates the first of {brokers:?}"));
 
-    // The first broker leads both topics. Their followers are in the majority.
+    // The first broker leads all topics. Their followers are in the majority.
     let replicas = [brokers[0], brokers[brokers.len() - 2], brokers[brokers.len() - 1]];
-    let plain = harness.create(NewTopic::new("plain"), &replicas).await?;
-    let protected = NewTopic::new("protected").config("min.acks", "all");
-    let protected = harness.create(protected, &replicas).await?;
     let transactional = harness.create(NewTopic::new("transactional"), &replicas).await?;
     let probed = harness.create(NewTopic::new("probed"), &replicas).await?;
-    let plain_shipper = Shipper::start(harness, &plain, Acks::Leader, INTERVAL)?;
-    let protected_shipper = Shipper::start(harness, &protected, Acks::Leader, INTERVAL)?;
+    let plain_shipper = Shipper::start(harness, MinAcks::One, &replicas, INTERVAL).await?;
+    let protected_shipper = Shipper::start(harness, MinAcks::All, &replicas, INTERVAL).await?;
+    let plain = plain_shipper.partition.clone();
     harness.commit(&plain, TIMEOUT).await?;
     let reader = tokio::spawn(read(harness.world.clone(), plain.clone()));
     let producer = transactional_producer(harness).await?;
@@ -114,7 +111,7 @@ pub(super) async fn run(harness: &mut Harness, case: usize) -> Result<()> {
     let world = &harness.world;
     try_join_all(brokers.iter().map(|id| write_through(world, *id, &probed))).await?;
     for group in GROUPS {
-        let coordinators = coordinators_of(world, &brokers, group).await?;
+        let coordinators = coordinators_of(harness, &brokers, group).await?;
         ensure!(coordinators.len() <= 1, "brokers {coordinators:?} all answer for group {group}");
     }
     // A minority of two may have two of the three replicas of a group's offsets.
@@ -181,14 +178,16 @@ async fn write_through(world: &World, broker: NodeId, partition: &TopicPartition
 }
 
 /// Returns the brokers that report the committed offsets of this group.
-async fn coordinators_of(world: &World, brokers: &[NodeId], group: &str) -> Result<Vec<NodeId>> {
+async fn coordinators_of(
+    harness: &Harness,
+    brokers: &[NodeId],
+    group: &str,
+) -> Result<Vec<NodeId>> {
     let wanted = OffsetFetchRequestGroup::default().with_group_id(text(group).into());
     let request = OffsetFetchRequest::default().with_groups(vec![wanted]);
-    let options = world.options(brokers.to_vec(), 1, TIMEOUT);
     let mut coordinators = Vec::new();
-    for (broker, address) in brokers.iter().zip(&options.bootstrap) {
-        let connector = &*options.platform.connector;
-        let connection = Connection::connect(connector, address, &options.connection).await?;
+    for broker in brokers {
+        let connection = harness.connect(*broker).await?;
         if connection.call(&request).await?.groups[0].error_code == 0 {
             coordinators.push(*broker);
         }

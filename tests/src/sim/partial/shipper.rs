@@ -1,12 +1,14 @@
-//! A shipper: writes numbered lines to one partition without idempotence, as Filebeat does.
+//! A shipper: writes numbered lines to one partition with `acks=1` and without idempotence, as
+//! Filebeat does. A line that fails ends the run, because the shipper would drop it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use client::admin::NewTopic;
 use client::offsets::Isolation;
 use client::producer::{Acks, Producer, ProducerOptions, Record};
-use protocol::ids::TopicPartition;
+use protocol::ids::{NodeId, TopicPartition};
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep};
@@ -19,8 +21,9 @@ pub(super) const LINE_BYTES: usize = 2_000;
 
 /// A running shipper.
 pub(super) struct Shipper {
-    partition: TopicPartition,
-    stop: oneshot::Sender<()>,
+    pub(super) partition: TopicPartition,
+    /// `None` once it takes no new lines.
+    stop: Option<oneshot::Sender<()>>,
     task: JoinHandle<Result<Vec<Instant>>>,
 }
 
@@ -36,19 +39,43 @@ struct Line {
     copies: usize,
 }
 
+/// The `min.acks` of a shipper's topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MinAcks {
+    One,
+    /// The topic sets it only if the cluster does not have the defaults.
+    All,
+}
+
 impl Shipper {
-    /// Starts to write a line after each `interval`.
-    pub(super) fn start(
+    /// Creates a topic with one partition on these replicas, and starts to write a line after each
+    /// `interval`.
+    pub(super) async fn start(
         harness: &Harness,
-        partition: &TopicPartition,
-        acks: Acks,
+        min_acks: MinAcks,
+        replicas: &[NodeId],
         interval: Duration,
     ) -> Result<Self> {
-        let options = ProducerOptions { acks, idempotent: false, ..ProducerOptions::default() };
+        let first = replicas[0];
+        let new = match min_acks {
+            MinAcks::One => NewTopic::new(format!("quick{first}")).config("min.acks", "1"),
+            MinAcks::All if harness.world.shape.has_defaults() => {
+                NewTopic::new(format!("safe{first}"))
+            }
+            MinAcks::All => NewTopic::new(format!("safe{first}")).config("min.acks", "all"),
+        };
+        let partition = harness.create(new, replicas).await?;
+        let options =
+            ProducerOptions { acks: Acks::Leader, idempotent: false, ..ProducerOptions::default() };
         let producer = harness.producer(options)?;
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(ship(producer, partition.clone(), interval, stopped));
-        Ok(Self { partition: partition.clone(), stop, task })
+        Ok(Self { partition, stop: Some(stop), task })
+    }
+
+    /// Takes no new lines, but keeps retrying the others.
+    pub(super) fn stop(&mut self) {
+        self.stop = None;
     }
 
     /// Stops, and waits until all lines are acknowledged. Then looks for them in the log.

@@ -27,7 +27,8 @@ const CLOCK_ERROR_MS: i64 = 150_000;
 /// The number of records that only an isolated leader accepts. Its log then reaches beyond the
 /// first remote segments of its successor.
 const DIVERGED_RECORDS: usize = 40;
-/// The value of `min.insync.replicas` in a cluster of three brokers.
+/// The value of `min.insync.replicas` in a cluster of three brokers. By default, it only applies to
+/// partitions with three replicas.
 const MIN_ISR: usize = 2;
 
 /// Carries out one fault. All nodes run again afterwards, but a fault of the store may last.
@@ -98,7 +99,8 @@ fn is_under_min_isr_until_store_returns(harness: &Harness, model: &Model) -> boo
             return false;
         }
     }
-    partition.isr.len() < MIN_ISR.min(partition.replicas.len())
+    let has_minimum = partition.replicas.len() >= 3 || !harness.world.shape.has_defaults();
+    has_minimum && partition.isr.len() < MIN_ISR.min(partition.replicas.len())
 }
 
 /// Audits the topics before a fault that may lose records which readers have seen, but which were

@@ -38,7 +38,9 @@ pub(super) async fn create(harness: &mut Harness, kind: Kind) -> Result<Model> {
     };
     let mut new = NewTopic::new(&name)
         .config("segment.ms", harness.rng.random_range(200..1_500_u32).to_string())
-        .config("retention.ms", retention_ms);
+        .config("retention.ms", retention_ms)
+        // A leader's log diverges most if it acknowledges records that no follower has.
+        .config("min.acks", "1");
     if kind == Kind::Capped {
         new = new.config("retention.bytes", (CAPPED_RECORDS * RECORD_BYTES as i64).to_string());
     }
