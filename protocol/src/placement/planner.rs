@@ -67,6 +67,8 @@ pub struct Planner {
     pub(super) nodes: Vec<Node>,
     /// The partitions, largest first.
     pub(super) partitions: Vec<Planned>,
+    /// The indexes of each topic's partitions.
+    by_topic: BTreeMap<TopicName, Vec<usize>>,
 }
 
 /// A broker and its planned load.
@@ -128,8 +130,8 @@ impl Planner {
             weight: 0,
             incoming: 0,
         };
-        let mut planner =
-            Self { nodes: brokers.into_values().map(node).collect(), partitions: Vec::new() };
+        let nodes = brokers.into_values().map(node).collect();
+        let mut planner = Self { nodes, partitions: Vec::new(), by_topic: BTreeMap::new() };
         let total: u64 = partitions.iter().map(|partition| partition.bytes).sum();
         let least = total / (NEGLIGIBLE * partitions.len().max(1) as u64);
         partitions.sort_by_key(|partition| Reverse(partition.bytes));
@@ -138,6 +140,7 @@ impl Planner {
                 before.replicas.iter().map(|id| ids.partition_point(|one| one < id)).collect();
             let topic = topics.partition_point(|name| *name < before.id.topic);
             let weight = if before.bytes < least { 0 } else { before.bytes };
+            planner.by_topic.entry(before.id.topic.clone()).or_default().push(index);
             planner.partitions.push(Planned { before, topic, weight, replicas: Vec::new() });
             planner.assign(index, replicas);
         }
@@ -188,10 +191,7 @@ impl Planner {
     /// # Errors
     /// A partition that no other broker can take.
     pub fn replicate(&mut self, topic: &TopicName, factor: usize) -> Result<(), TopicPartition> {
-        for index in 0..self.partitions.len() {
-            if self.partitions[index].before.id.topic != *topic {
-                continue;
-            }
+        for index in self.by_topic.get(topic).cloned().unwrap_or_default() {
             let mut replicas = self.partitions[index].replicas.clone();
             if replicas.len() > factor {
                 replicas.sort_by_key(|node| self.nodes[*node].broker.state == State::Down);
