@@ -39,7 +39,7 @@ const KINDS: [Kind; 5] =
 struct Fault {
     kind: Kind,
     victim: Host,
-    /// Whether it lasts until the victim has left the ISR. Otherwise, it may end unnoticed.
+    /// True if it lasts until the victim has left the ISR. Otherwise, it may end unnoticed.
     awaits_failover: bool,
     /// The time that it lasts beyond that.
     length: Duration,

@@ -35,7 +35,7 @@ structs! {
     ControllerOnly { id }
 }
 
-/// What the active controller knows about the nodes that may still register as brokers.
+/// The active controller's knowledge of the nodes that may still register as brokers.
 #[derive(Debug, Default)]
 pub(super) struct Formation {
     /// The voters of the metadata quorum.
