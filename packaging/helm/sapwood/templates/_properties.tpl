@@ -31,6 +31,10 @@ node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
 {{- $own := dict }}
 {{- include "sapwood.flatten" (list $own "" .Values.config) }}
 {{- $config := dict }}
+{{- /* A single controller cannot know that more pods are about to join it. */}}
+{{- if and (eq (int .Values.controllers) 1) (gt (int .Values.replicas) 1) }}
+  {{- $_ := set $config "default.replication.factor" (min 3 (int .Values.replicas)) }}
+{{- end }}
 {{- if .Values.rackLabel }}
   {{- $_ := set $config "replica.selector.class" "org.apache.kafka.common.replica.RackAwareReplicaSelector" }}
 {{- end }}

@@ -98,6 +98,15 @@ fn nested_settings_become_keys_with_dots_and_keep_their_digits() {
 }
 
 #[test]
+fn a_single_controller_is_told_how_many_replicas_to_wait_for() {
+    let (is_ok, rendered) =
+        helm_with("template sapwood", "guard.enabled=false,replicas=5,controllers=1");
+    assert!(is_ok, "{rendered}");
+    let file = file_in(&rendered, "controller.properties");
+    assert!(file.lines().any(|line| line == "default.replication.factor=3"), "{file}");
+}
+
+#[test]
 fn the_chart_explains_values_that_cannot_work() {
     for (values, reason) in [
         ("replicas=2", "replicas=2 is below controllers=3"),
