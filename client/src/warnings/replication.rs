@@ -2,12 +2,10 @@
 //! one broker fails.
 
 use protocol::ids::TopicName;
+use protocol::replication::{SAFE_REPLICAS, default_replication_factor};
 
 use super::Warning;
 use crate::wording::shortened;
-
-/// The number of replicas with which a topic still has two copies while one broker is down.
-const SAFE_FACTOR: usize = 3;
 
 /// A topic.
 #[derive(Clone, Debug)]
@@ -39,7 +37,7 @@ impl Topic {
     /// Returns the topic's worst risk in a cluster of this many brokers.
     fn risk(&self, brokers: usize) -> Option<Risk> {
         // A cluster that has grown one broker at a time is left with such topics.
-        if self.replication.factor == 2 && brokers >= SAFE_FACTOR {
+        if self.replication.factor == 2 && brokers >= SAFE_REPLICAS {
             return Some(Risk::TwoReplicas);
         }
         self.replication.risk()
@@ -64,7 +62,7 @@ impl Replication {
             (1, _) => Some(Risk::SingleReplica),
             (factor, Some(required)) if required >= factor => Some(Risk::EveryReplicaRequired),
             // With two replicas, 1 is the only value that tolerates a failure.
-            (SAFE_FACTOR.., Some(1)) => Some(Risk::OneReplicaRequired),
+            (SAFE_REPLICAS.., Some(1)) => Some(Risk::OneReplicaRequired),
             _ => None,
         }
     }
@@ -124,7 +122,7 @@ pub(super) fn of_topics(topics: &[Topic], brokers: usize) -> Vec<Warning> {
         }
         let (internal, others): (Vec<&Topic>, Vec<&Topic>) =
             affected.partition(|topic| topic.factor_key().is_some());
-        let factor = brokers.min(SAFE_FACTOR);
+        let factor = default_replication_factor(brokers);
         let advice = format!(
             "add replicas to all of them with `sapwood topic alter --regex '.*' --min-replicas {factor}`"
         );
