@@ -40,7 +40,7 @@ const REFUSAL_ATTEMPTS: u32 = 3;
 /// The writers that connect to the source, and those that replace them here.
 const OLD_WRITERS: [(u32, Guarantee); 2] = [(0, Guarantee::Once), (5, Guarantee::AtLeastOnce)];
 const NEW_WRITERS: [(u32, Guarantee); 2] = [(1, Guarantee::Once), (2, Guarantee::AtLeastOnce)];
-/// The source may lose the records of this writer.
+/// A source with `min.acks=1` may lose the records of this writer.
 const METRICS_WRITER: (u32, Guarantee) = (3, Guarantee::UntilPowerCut);
 /// The writer that starts at the source after the switch.
 const LATE_WRITER: (u32, Guarantee) = (4, Guarantee::Once);
@@ -132,7 +132,9 @@ impl Migration {
         let mut members = JoinSet::new();
         operator_tasks.spawn(elect_uncleanly(self.pair.source.clone()));
         operator_tasks.spawn(elect_uncleanly(target.clone()));
-        writers.spawn(write(self.pair.source.clone(), writer(METRICS_WRITER, METRICS), until));
+        let retention = self.plan.retention;
+        let metrics = WriterPlan { retention, ..writer(METRICS_WRITER, METRICS) };
+        writers.spawn(write(self.pair.source.clone(), metrics, until));
         let done = watch::Sender::new(false);
         let mut reader = Reader::new(&target, READER, events(EVENTS), Isolation::ReadUncommitted);
         let moving = self.move_clients(&mut writers, &mut members, &done);

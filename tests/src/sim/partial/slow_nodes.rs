@@ -30,9 +30,9 @@ pub(super) enum Change {
 /// The fault that lasts throughout the change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Slowness {
-    /// A round trip to the only controller takes one to two seconds.
+    /// A round trip to the only controller takes one to three seconds.
     DistantController,
-    /// Each sync of the only controller takes one to three seconds.
+    /// Each sync of the only controller takes one to two seconds.
     ControllerDisk,
     /// Each sync of every node takes over a second.
     AllDisks,
@@ -144,9 +144,11 @@ fn inject(harness: &mut Harness, slowness: Slowness, replicas: [NodeId; 3]) {
     let controller = NodeId(1);
     if slowness == Slowness::DistantController {
         let flows = Flow::of(&world.host(controller));
-        world.network.add_fault(&flows, PacketFault::Delay(millis(500..1_000)));
+        // A packet may wait behind the one before it, which doubles its delay.
+        world.network.add_fault(&flows, PacketFault::Delay(millis(500..750)));
     } else if slowness == Slowness::ControllerDisk {
-        world.disk(controller).set_latency(Work::Sync, millis(1_000..3_000));
+        // If two syncs in a row took half a session timeout, the disk would count as hung.
+        world.disk(controller).set_latency(Work::Sync, millis(1_000..2_000));
     } else {
         for disk in &world.disks {
             disk.set_latency(Work::Sync, millis(1_000..1_300));
