@@ -105,9 +105,10 @@ impl RaftHost {
         request: Request,
         wait: Duration,
     ) -> Result<Reply, SubmitError> {
-        let class = match request {
-            Request::Heartbeat(_) => MessageClass::Urgent,
-            _ => MessageClass::Requests,
+        // A heartbeat is safe to repeat, and the next controller is waiting for it.
+        let (class, grace) = match request {
+            Request::Heartbeat(_) => (MessageClass::Urgent, Duration::ZERO),
+            _ => (MessageClass::Requests, LAST_RESPONSE_WAIT),
         };
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
         let message = Message::Submit(Submit { request, wait_ms })
@@ -115,7 +116,7 @@ impl RaftHost {
         let answer = tokio::select! {
             biased;
             answer = self.transport.call(&leader.endpoints, class, message) => answer,
-            () = self.replaced(leader.id) => return Err(SubmitError::Interrupted),
+            () = self.replaced(leader.id, grace) => return Err(SubmitError::Interrupted),
         };
         let answer = match answer {
             Ok(answer) => Response::decode(&answer),
@@ -140,10 +141,10 @@ impl RaftHost {
         }
     }
 
-    async fn replaced(&self, leader: NodeId) {
+    async fn replaced(&self, leader: NodeId, grace: Duration) {
         let mut quorum = self.quorum.clone();
         drop(quorum.wait_for(|now| now.leader.is_some_and(|id| id != leader)).await);
-        sleep(LAST_RESPONSE_WAIT).await;
+        sleep(grace).await;
     }
 
     /// Returns how long this node has known that its image is outdated: its metadata disk may hang,

@@ -3,6 +3,7 @@
 //! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead
 //! partitions. A single broker sends no heartbeats.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,10 +75,9 @@ async fn send_heartbeats(
         // The lease counts from the sending, so that it ends before the session does.
         let sent = broker.node.platform.clock.instant();
         logged.update_read_only(!broker.partitions.accepts_records());
-        // The heartbeats of a stopping broker wait for the controller's other work.
         let session = broker.config().node.broker_session_timeout;
-        let wait = if broker.replication.is_stopping() { session } else { interval };
-        let answer = send_heartbeat(&broker, phase, wait).await;
+        let next_at = Instant::now() + interval;
+        let answer = await_heartbeat(&broker, phase, sent).await;
         let outcome = match answer {
             // The reply says only that the broker is not fenced. Its partitions can still be moved,
             // and with its ports blocked it would never find out.
@@ -98,7 +98,8 @@ async fn send_heartbeats(
         logged.update_unanswered(broker.node.peers.are_controllers_silent());
         let pause = match answer {
             Ok(Ok(_)) if outcome == HeartbeatOutcome::Confirmed || phase == Phase::Starting => {
-                interval
+                // A slow reply has used up a part of the lease already.
+                next_at.saturating_duration_since(Instant::now())
             }
             Ok(Err(refusal)) if refusal.code == ErrorCode::StaleBrokerEpoch => {
                 register_again(&broker, &registration).await;
@@ -109,6 +110,26 @@ async fn send_heartbeats(
         // Send the next heartbeat at once when the broker starts serving clients.
         let _ = timeout(pause, serves.changed()).await;
     }
+}
+
+/// Sends a regular heartbeat. It counts as unanswered after one interval, but a slow reply still
+/// extends the lease.
+async fn await_heartbeat(
+    broker: &Broker,
+    phase: Phase,
+    sent: engine::machine::Instant,
+) -> Result<Result<HeartbeatReply, ApiError>, SubmitError> {
+    let interval = broker.config().node.broker_heartbeat_interval;
+    let session = broker.config().node.broker_session_timeout;
+    // A lost heartbeat must leave time for another one. Those of a stopping broker wait for the
+    // controller's other work, and are not its only ones.
+    let wait = if broker.replication.is_stopping() { session } else { interval.max(session / 2) };
+    let mut answer = pin!(send_heartbeat(broker, phase, wait));
+    if let Ok(answer) = timeout(interval, &mut answer).await {
+        return answer;
+    }
+    record_heartbeat(broker, sent, HeartbeatOutcome::Unanswered);
+    answer.await
 }
 
 /// Updates the lease. Coordinators are woken unless it stays confirmed, because they must notice a
