@@ -78,6 +78,7 @@ impl<W: Waiter> Partition<W> {
         if !leader.replicas.update_progress(follower, broker_epoch, progress, position.end, now) {
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
+        leader.replicas.end_eviction(follower, leader.is_sealed);
         leader.replicas.set_paused(follower, request.bytes_max == 0);
         let may_join = leader.replicas.may_join(follower, &position);
         self.advance_and_wake();

@@ -74,7 +74,7 @@ struct Follower {
     progress: Progress,
     /// True if it asks for no records, because its disk is full.
     is_paused: bool,
-    /// True if it is to leave the ISR at once, unless it fetches first.
+    /// True if it is to leave the ISR at once, or to stay out of it.
     is_evicted: bool,
     /// The last time at which the follower had all of the leader's records.
     caught_up: Instant,
@@ -183,7 +183,6 @@ impl Replicas {
             // A delayed request from the broker's previous process.
             return true;
         }
-        follower.is_evicted = false;
         let is_new_process = Some(broker_epoch) > follower.broker_epoch;
         if is_new_process || progress != follower.progress {
             self.report_count += 1;
@@ -230,6 +229,16 @@ impl Replicas {
     pub(super) fn evict(&mut self, id: NodeId) -> bool {
         let Some(follower) = self.followers.get_mut(&id) else { return false };
         !std::mem::replace(&mut follower.is_evicted, true)
+    }
+
+    /// Ends the eviction of a follower that has fetched again. During a seal, it stays out of the
+    /// ISR once it has left: each change would void the request that completes the handover.
+    pub(super) fn end_eviction(&mut self, id: NodeId, is_sealed: bool) {
+        if let Some(follower) = self.followers.get_mut(&id)
+            && follower.is_evicted
+        {
+            follower.is_evicted = is_sealed && !self.in_sync.contains(&id);
+        }
     }
 
     pub(super) fn is_paused(&self, id: NodeId) -> bool {
@@ -427,6 +436,7 @@ impl Follower {
         // if this leader's own offsets are still lower.
         has_fetched
             && !self.is_paused
+            && !self.is_evicted
             && start >= position.start
             && end >= position.high_watermark.max(position.epoch_start)
             && synced >= position.acknowledged.max(position.epoch_start)

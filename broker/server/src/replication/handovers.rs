@@ -51,8 +51,8 @@ use crate::logs::hosted::{HostedPartition, Key};
 const SEALED_MAX: usize = 1_000;
 
 /// The time by which a follower's next fetch may be overdue before it counts as silent, and a
-/// handover does without it. A mistake loses nothing: the follower leaves the ISR until its next
-/// fetch, or another one becomes the leader.
+/// handover does without it. A mistake loses nothing: the follower leaves the ISR for a
+/// moment, or another one becomes the leader.
 const SILENCE: Duration = Duration::from_millis(300);
 
 /// The first interval at which the progress of handovers is polled. It doubles while none ends.
