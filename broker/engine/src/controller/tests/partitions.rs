@@ -327,6 +327,8 @@ fn an_unclean_election_picks_the_best_live_replica_and_only_when_there_is_no_lea
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2, 3]))];
+    // Otherwise the followers would stay eligible.
+    topic.configs = vec![("min.insync.replicas".into(), Some("1".into()))];
     harness.create_one(topic).expect("created");
     let refused = elect_unclean(&mut harness, &[3, 2], false);
     assert_eq!(code(refused), ErrorCode::ElectionNotNeeded);
