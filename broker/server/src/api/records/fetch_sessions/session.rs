@@ -185,13 +185,19 @@ impl Session {
 
     fn add_or_update(&mut self, key: Key, wanted: PartitionRequest) {
         let since = self.fetches;
+        let is_follower = self.is_of_follower();
         let map_entry = self.partitions.entry(key);
         let slot = map_entry.index();
         let entry = map_entry.or_insert_with(|| Entry::new(wanted, since));
         // Resend the state in a new leader epoch, and after a truncation: a follower ignores the
         // responses to its earlier fetches.
         let has_truncated = wanted.start.is_some() && wanted.from < entry.wanted.from;
-        if has_truncated || entry.wanted.leader_epoch != wanted.leader_epoch {
+        // Likewise after an error that is not repeated.
+        let has_failed = entry.sent.is_some_and(|sent| is_about_leadership(sent.error_code));
+        if has_truncated
+            || entry.wanted.leader_epoch != wanted.leader_epoch
+            || (has_failed && is_follower)
+        {
             (entry.sent, entry.since) = (None, since);
         }
         entry.wanted = wanted;
@@ -209,6 +215,10 @@ impl Session {
             self.ready.unsubscribe(last, &moved.hosted);
             self.make_due(slot);
         }
+    }
+
+    fn is_of_follower(&self) -> bool {
+        matches!(self.parameters, Some(FetchParameters { reader: Reader::Replica { .. }, .. }))
     }
 
     fn make_due(&mut self, slot: usize) {
@@ -257,6 +267,7 @@ impl Session {
     /// Records the result of a pass that goes into a response. Returns whether an incremental
     /// response must include it.
     pub(crate) fn record_sent(&mut self, key: &Key, pass: PassId, report: Report) -> bool {
+        let is_follower = self.is_of_follower();
         let Some((slot, _, entry)) = self.partitions.get_full_mut(key) else { return true };
         let Report { fetch, state, has_update, is_wanted } = report;
         if fetch < entry.since {
@@ -268,8 +279,12 @@ impl Session {
         // hold up a DeleteRecords request.
         let PartitionRequest { start, from, .. } = entry.wanted;
         let is_behind = start.map_or(from, |start| start.min(from)).get() < state.log_start_offset;
+        // A follower removes a partition after one error, and adds it again later. Its many fetches
+        // in flight would each repeat the errors of all partitions whose leader has just changed.
+        let repeats_error =
+            state.error_code != 0 && !(is_follower && is_about_leadership(state.error_code));
         // The client gets such a result until it changes its request.
-        let is_repeated = has_update || state.error_code != 0 || is_behind;
+        let is_repeated = has_update || repeats_error || is_behind;
         let has_changed = entry.sent.replace(state) != Some(state);
         if is_repeated || entry.read_in != pass.number {
             self.make_due(slot);
@@ -304,6 +319,18 @@ impl Entry {
     fn new(wanted: PartitionRequest, since: u64) -> Self {
         Self { wanted, sent: None, since, read_in: 0, hosted: Weak::new() }
     }
+}
+
+/// Returns whether an error says that the two brokers disagree about the leader or its epoch.
+fn is_about_leadership(code: i16) -> bool {
+    matches!(
+        ErrorCode::from_code(code),
+        Some(
+            ErrorCode::NotLeaderOrFollower
+                | ErrorCode::FencedLeaderEpoch
+                | ErrorCode::UnknownLeaderEpoch
+        )
+    )
 }
 
 /// Returns the slots from `first` on, and then those before it.
