@@ -24,6 +24,7 @@ use engine::machine::Instant;
 use engine::metadata::Image;
 use engine::partition::{IsrProposal, ProposalStatus};
 use protocol::ErrorCode;
+use protocol::ids::TopicPartition;
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use tracing::{debug, info};
@@ -66,9 +67,10 @@ struct Candidate {
     is_periodic: bool,
 }
 
-/// The partitions that wait for their check, each once.
+/// The partitions that wait for their check, each once. They are ordered by name, because neighbours
+/// share the parts of the image that a change copies.
 #[derive(Default)]
-struct Backlog(BTreeMap<Key, Candidate>);
+struct Backlog(BTreeMap<TopicPartition, Candidate>);
 
 impl Backlog {
     fn add(
@@ -77,11 +79,11 @@ impl Backlog {
         is_periodic: bool,
     ) {
         for hosted in partitions {
-            // A replica that was removed and added again has the same key.
+            // A replica that was removed and added again has the same name.
             if !hosted.is_retired() {
-                let waiting = self.0.get(&hosted.key());
+                let waiting = self.0.get(&hosted.id);
                 let is_periodic = is_periodic || waiting.is_some_and(|waiting| waiting.is_periodic);
-                self.0.insert(hosted.key(), Candidate { hosted, is_periodic });
+                self.0.insert(hosted.id.clone(), Candidate { hosted, is_periodic });
             }
         }
     }
@@ -92,12 +94,22 @@ impl Backlog {
         if self.0.len() <= count {
             return std::mem::take(&mut self.0).into_values().collect();
         }
-        let mut order: Vec<(Reverse<u64>, Key)> = Vec::with_capacity(self.0.len());
-        for (key, candidate) in &self.0 {
-            order.push((Reverse(candidate.hosted.traffic.recent_bytes_in()), *key));
+        let mut busy = Vec::new();
+        for (id, candidate) in &self.0 {
+            let bytes = candidate.hosted.traffic.recent_bytes_in();
+            if bytes > 0 {
+                busy.push((bytes, id.clone()));
+            }
         }
-        order.select_nth_unstable(count);
-        order[..count].iter().filter_map(|(_, key)| self.0.remove(key)).collect()
+        busy.sort_by_key(|(bytes, _)| Reverse(*bytes));
+        let mut taken: Vec<Candidate> =
+            busy.iter().take(count).filter_map(|(_, id)| self.0.remove(id)).collect();
+        while taken.len() < count
+            && let Some((_, idle)) = self.0.pop_first()
+        {
+            taken.push(idle);
+        }
+        taken
     }
 }
 

@@ -121,7 +121,7 @@ pub(super) const MUTATIONS_OF_DEFAULTS_AND_STOPS: &[Mutation] = &[
     Mutation {
         description: "a handover waits for a frozen follower (was a real bug)",
         by: By::SlowNodes,
-        file: "broker/server/src/replication/handovers.rs",
+        file: "broker/server/src/replication/handovers/handover.rs",
         place: "«silent_for.unwrap_or_else(|| self.began.elapsed()) >= limit»",
         wrong: "false",
     },
