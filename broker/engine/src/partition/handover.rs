@@ -15,9 +15,12 @@
 //! that guarantee. A broker that is shutting down seals for as long as it leads instead
 //! ([`Partition::seal_permanently`]).
 
+use std::time::Duration;
+
 use protocol::ids::{NodeId, Offset};
 
 use super::{Partition, Role, Waiter, Watch};
+use crate::machine::Instant;
 
 /// The result of [`Partition::evict_followers`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +89,13 @@ impl<W: Waiter> Partition<W> {
             }
         }
         lagging
+    }
+
+    /// Returns the time since a follower last had all records, or since this leadership began.
+    pub fn lag_of(&self, follower: NodeId, now: Instant) -> Duration {
+        let caught_up =
+            self.leader().ok().and_then(|leader| leader.replicas.caught_up_at(follower));
+        caught_up.map_or(Duration::ZERO, |at| now.since(at))
     }
 
     /// Returns the in-sync followers.

@@ -241,6 +241,10 @@ impl Replicas {
         }
     }
 
+    pub(super) fn caught_up_at(&self, id: NodeId) -> Option<Instant> {
+        self.followers.get(&id).map(|follower| follower.caught_up)
+    }
+
     pub(super) fn is_paused(&self, id: NodeId) -> bool {
         self.followers.get(&id).is_some_and(|follower| follower.is_paused)
     }

@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use config::MinAcks;
 use engine::controller::{AlterPartition, ApiError, IsrChange, SubmitError};
 use engine::machine::Instant;
 use engine::metadata::Image;
@@ -29,7 +30,7 @@ use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use tracing::{debug, info};
 
-use super::Replication;
+use super::{Replication, departures};
 use crate::logs::hosted::{HostedPartition, Key};
 
 /// The maximum number of partitions that one step checks, and that one request changes.
@@ -152,7 +153,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
         let image = node.image();
         let check = IsrCheck { replication: &replication, image: &image, now, lag_max };
         for Candidate { hosted, is_periodic } in candidates {
-            match check.propose(&hosted, is_periodic, &mut active) {
+            match check.propose(&hosted, is_periodic, &mut active, &mut retries) {
                 Ok(Some(proposal)) => proposals.push(PendingProposal { hosted, proposal }),
                 Err(_) if is_in_service(&hosted) => retries.recheck(hosted),
                 Ok(None) | Err(_) => {}
@@ -180,10 +181,12 @@ impl IsrCheck<'_> {
         hosted: &Arc<HostedPartition>,
         is_periodic: bool,
         active: &mut ActivePartitions,
+        retries: &mut Retries,
     ) -> Result<Option<IsrProposal>, ErrorCode> {
         let is_own_topic = self.image.is_own_topic(&hosted.id.topic);
         let config = self.replication.partitions.hosted_with_config(hosted.key());
-        let min_insync_replicas = config.and_then(|(_, config)| config.min_insync_replicas);
+        let config = config.map(|(_, config)| config);
+        let min_insync_replicas = config.as_ref().and_then(|config| config.min_insync_replicas);
         let brokers = self.image.brokers();
         let is_read_only = |id| brokers.get(id).is_some_and(|broker| broker.read_only);
 
@@ -191,9 +194,23 @@ impl IsrCheck<'_> {
         // A read-only broker normally leaves the ISR. It may stay for the cluster's own topics,
         // which a full disk still accepts, or if the ISR would otherwise fall below its minimum.
         let needed = partition.needed_followers(min_insync_replicas, is_read_only);
+        let mut postponed = Vec::new();
+        if config.is_some_and(|config| config.min_acks != MinAcks::All) {
+            postponed = departures::postponed(
+                self.replication,
+                brokers,
+                &mut partition,
+                min_insync_replicas,
+                self.now,
+            );
+        }
+        if !postponed.is_empty() {
+            retries.recheck(Arc::clone(hosted));
+        }
         let may_be_in_sync = |id, broker_epoch| {
             let allows_read_only = is_own_topic || needed.contains(&id);
-            brokers.check_in_sync(id, broker_epoch, allows_read_only).is_ok()
+            postponed.contains(&id)
+                || brokers.check_in_sync(id, broker_epoch, allows_read_only).is_ok()
         };
         let proposal = partition.propose(self.now, self.lag_max, may_be_in_sync);
 
@@ -223,7 +240,7 @@ struct Retries {
     /// The proposals whose outcome is unknown.
     to_resend: Vec<PendingProposal>,
     /// The partitions that may need a new proposal: the last one was rejected, perhaps because the
-    /// controller has newer metadata, or they could not be locked.
+    /// controller has newer metadata, a follower's departure waits, or they could not be locked.
     to_recheck: BTreeMap<Key, Arc<HostedPartition>>,
 }
 

@@ -21,6 +21,7 @@
 //! | [`balancer`] | moves replicas if `cluster.balance=auto` |
 
 mod balancer;
+mod departures;
 mod fetcher;
 mod fetchers;
 mod handovers;

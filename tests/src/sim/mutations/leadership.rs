@@ -132,4 +132,11 @@ pub(super) const MUTATIONS_OF_DEFAULTS_AND_STOPS: &[Mutation] = &[
         place: "if «suspects.is_empty()» {",
         wrong: "true",
     },
+    Mutation {
+        description: "a stopping follower leaves the ISR before a frozen one (was a real bug)",
+        by: By::ClusterStops,
+        file: "broker/server/src/replication/departures.rs",
+        place: "if «stopping.is_empty()» {",
+        wrong: "{ stopping.clear(); true }",
+    },
 ];

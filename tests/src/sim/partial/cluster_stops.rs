@@ -21,13 +21,16 @@ use crate::sim::shape::Role::{self, Both, Broker, Controller};
 pub(super) enum Return {
     /// The last leader of a partition returns only after the others have replaced it.
     LeaderLate,
+    /// The same, and one follower was frozen while the others stopped.
+    FollowerFrozen,
     /// Any one broker is that late.
     BrokerLate,
     /// All return within a few seconds.
     AnyOrder,
 }
 
-pub(super) const CASES: [Return; 3] = [Return::LeaderLate, Return::BrokerLate, Return::AnyOrder];
+pub(super) const CASES: [Return; 4] =
+    [Return::LeaderLate, Return::FollowerFrozen, Return::BrokerLate, Return::AnyOrder];
 
 const CLUSTERS: [&[Role]; 5] = [
     &[Both; 3],
@@ -46,11 +49,19 @@ pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
     let mut replicas = harness.world.shape.brokers();
     replicas.shuffle(&mut harness.rng);
     replicas.truncate(3);
-    // Each of the three brokers leads a partition, and follows the other two.
+    let active = harness.active_controller()?;
+    let mut frozen = None;
+    if case == Return::FollowerFrozen {
+        frozen = replicas[1..].iter().copied().find(|id| *id != active);
+        harness.avoided = frozen;
+    }
+    // Each of the three brokers leads a partition, unless it freezes, and follows the other two.
     let mut shippers = Vec::new();
     for min_acks in [MinAcks::One, MinAcks::One, MinAcks::One, MinAcks::All] {
         let interval = Duration::from_millis(harness.rng.random_range(10..40));
-        shippers.push(Shipper::start(harness, min_acks, &replicas, interval).await?);
+        if Some(replicas[0]) != frozen {
+            shippers.push(Shipper::start(harness, min_acks, &replicas, interval).await?);
+        }
         replicas.rotate_left(1);
     }
     separate_nodes(harness);
@@ -59,13 +70,20 @@ pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
     sleep(Duration::from_millis(harness.rng.random_range(500..1_500))).await;
 
     let first_leader = harness.partition(&shippers[0].partition).leader;
+    if let Some(frozen) = frozen {
+        let flows = Flow::of(&harness.world.host(frozen));
+        harness.world.network.add_fault(&flows, PacketFault::Blackhole);
+        sleep(Duration::from_millis(harness.rng.random_range(500..1_500))).await;
+    }
     stop_all(harness).await;
     for shipper in &mut shippers {
         shipper.stop();
     }
     harness.world.network.heal_all();
     let late = match case {
-        Return::LeaderLate => harness.partition(&shippers[0].partition).leader.or(first_leader),
+        Return::LeaderLate | Return::FollowerFrozen => {
+            harness.partition(&shippers[0].partition).leader.or(first_leader)
+        }
         Return::BrokerLate => replicas.choose(&mut harness.rng).copied(),
         Return::AnyOrder => None,
     };

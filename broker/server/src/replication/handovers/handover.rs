@@ -17,7 +17,7 @@ use crate::replication::Replication;
 /// The time by which a follower's next fetch may be overdue before it counts as silent, and a
 /// handover does without it. A mistake loses nothing: the follower leaves the ISR for a
 /// moment, or another one becomes the leader.
-pub(super) const SILENCE: Duration = Duration::from_millis(300);
+pub(in crate::replication) const SILENCE: Duration = Duration::from_millis(300);
 
 /// A handover in progress.
 #[derive(Debug)]
@@ -214,7 +214,8 @@ impl Handover {
         if !is_ready && !is_overdue {
             return None;
         }
-        if !has_caught_up && !self.has_warned {
+        let is_at_risk = unreplicated.as_ref().is_none_or(|offsets| !offsets.is_empty());
+        if !has_caught_up && is_at_risk && !self.has_warned {
             self.has_warned = true;
             warn!(
                 partition = %self.hosted.id,

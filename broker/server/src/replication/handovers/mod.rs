@@ -39,7 +39,7 @@ use std::time::Duration;
 use engine::controller::{CompleteHandovers, SealedPartition};
 use tokio::time::{sleep, timeout};
 
-use self::handover::SILENCE;
+pub(super) use self::handover::SILENCE;
 use self::pending::PendingHandovers;
 use super::Replication;
 
