@@ -327,6 +327,7 @@ async fn run_until_signal(
         failed = running.failed() => return Err(failed),
     }
     running.stop().await;
+    tracing::info!("stopped");
     Ok(())
 }
 

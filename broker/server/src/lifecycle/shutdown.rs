@@ -66,6 +66,7 @@ pub(super) async fn hand_over(broker: &Broker) {
     let mut outcome = repeat_heartbeats(broker, Phase::Serving).await;
     // A fenced broker leads nothing, so its followers must catch up first.
     stopping::await_followers(replication).await;
+    stopping::warn_of_unreplicated(replication);
     if outcome == Outcome::Done {
         outcome = repeat_heartbeats(broker, Phase::ShuttingDown).await;
     }
@@ -85,7 +86,6 @@ pub(super) async fn hand_over(broker: &Broker) {
             stopping::await_leaders(replication).await;
         }
     }
-    stopping::warn_of_unreplicated(replication);
 }
 
 /// The way in which a phase of the stop has ended.

@@ -197,8 +197,7 @@ pub(crate) fn warn_of_unreplicated(replication: &Replication) {
         }
         let Ok(partition) = hosted.lock_briefly() else { continue };
         let offsets = partition.offsets();
-        let is_replicated = partition.leader().is_ok() && partition.lagging_followers().is_empty();
-        if is_replicated || offsets.high_watermark == offsets.end {
+        if partition.lagging_followers().is_empty() || offsets.high_watermark == offsets.end {
             continue;
         }
         partitions_at_risk += 1;
