@@ -139,7 +139,7 @@ moves! {
     an_election_waits_for_the_locks: [], |fixture| {
         fixture.reassign(&[2, 1, 3]).await;
         assert_eq!(fixture.elect(100), ErrorCode::RequestTimedOut);
-        assert!(fixture.run("topic elect jobs --timeout 6s").contains("when share groups have finished"));
+        assert!(fixture.run("topic elect jobs --timeout 6s").contains("share groups have finished"));
     };
     an_automatic_election_waits_for_the_locks:
         [("auto.leader.rebalance.enable", "true"), ("leader.imbalance.check.interval.seconds", "1")],

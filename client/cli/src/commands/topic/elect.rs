@@ -87,7 +87,7 @@ impl Elect {
                 Err(error) if error.code() == Some(ErrorCode::ElectionNotNeeded) => {}
                 Err(error) if Election::is_pending(&error) => writeln!(
                     out,
-                    "{partition} gets its leader when share groups have finished the records that they hold"
+                    "{partition} gets its leader when the preferred replica has caught up, and share groups have finished the records that they hold"
                 )?,
                 Err(error) => outcome.failed(error.into()),
                 Ok(()) => writeln!(out, "elected a leader for {partition}")?,
