@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Settings;
 use engine::controller::{
     ApiError, CreateTopics, CreatedTopic, NewTopic, STILL_FORMING, SubmitError, system_min_in_sync,
 };
@@ -167,6 +168,7 @@ impl<'a> TopicCreator<'a> {
         let offsets_factor = groups.offsets_topic_replication_factor.min(brokers);
         let offsets_bytes = groups.offsets_topic_segment_bytes;
         let name = topic.name();
+        let min_isr = own_min_isr(topic, &self.node.settings.load());
         match topic {
             SystemTopic::ConsumerOffsets => {
                 let partitions = groups.offsets_topic_num_partitions;
@@ -181,7 +183,7 @@ impl<'a> TopicCreator<'a> {
                     transactions.transaction_state_log_replication_factor.min(brokers),
                     transactions.transaction_state_log_segment_bytes,
                 );
-                with_min_isr(topic, Some(transactions.transaction_state_log_min_isr))
+                with_min_isr(topic, min_isr)
             }
             // Its records are changes, so it is never compacted: its coordinators prune it.
             SystemTopic::ShareGroupState => {
@@ -198,12 +200,12 @@ impl<'a> TopicCreator<'a> {
                     set("retention.ms", "-1"),
                     set("retention.bytes", "-1"),
                 ]);
-                with_min_isr(topic, Some(queues.state_topic_min_isr.into()))
+                with_min_isr(topic, min_isr)
             }
             SystemTopic::Schemas => {
                 let mut topic = self.compacted_topic(name, 1, offsets_factor, offsets_bytes);
                 topic.configs.push(set("unclean.leader.election.enable", "false"));
-                with_min_isr(topic, None)
+                with_min_isr(topic, min_isr)
             }
             SystemTopic::ZooKeeper => unreachable!("the ZooKeeper service creates its own topic"),
         }
@@ -245,6 +247,23 @@ impl<'a> TopicCreator<'a> {
 
 fn set(key: &str, value: &str) -> (Arc<str>, Option<Arc<str>>) {
     (key.into(), Some(value.into()))
+}
+
+/// Returns the value of the broker key for a system topic's minimum ISR, if it has one that is set.
+pub(crate) fn own_min_isr(topic: SystemTopic, settings: &Settings) -> Option<i32> {
+    let config = settings.broker();
+    let (key, value) = match topic {
+        SystemTopic::TransactionState => {
+            ("transaction.state.log.min.isr", config.transactions.transaction_state_log_min_isr)
+        }
+        SystemTopic::ShareGroupState => {
+            ("share.coordinator.state.topic.min.isr", config.queues.state_topic_min_isr.into())
+        }
+        SystemTopic::ConsumerOffsets | SystemTopic::Schemas | SystemTopic::ZooKeeper => {
+            return None;
+        }
+    };
+    settings.layers().get(key).map(|_| value)
 }
 
 /// Sets `min.insync.replicas`, so that the topic does not inherit it.

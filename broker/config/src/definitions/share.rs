@@ -60,7 +60,8 @@ section! {
     /// The replication factor of `__share_group_state`. If there are fewer brokers when the topic
     /// is created, it gets one replica on each.
     state_topic_replication_factor: i16 = "share.coordinator.state.topic.replication.factor", "3", at_least(1), READ_ONLY;
-    /// The minimum number of in-sync replicas for writes to `__share_group_state`.
+    /// The minimum number of in-sync replicas for writes to `__share_group_state`. The default
+    /// applies to three or more replicas; with fewer, it is 1.
     state_topic_min_isr: i16 = "share.coordinator.state.topic.min.isr", "2", at_least(1), READ_ONLY;
     /// The maximum size of a segment of `__share_group_state`, in bytes.
     state_topic_segment_bytes: Count<i32> = "share.coordinator.state.topic.segment.bytes", "104857600", at_least(1), READ_ONLY;

@@ -22,8 +22,9 @@ section! {
     /// The replication factor of `__transaction_state`. If there are fewer brokers when the topic
     /// is created, it gets one replica on each.
     transaction_state_log_replication_factor: i16 = "transaction.state.log.replication.factor", "3", at_least(1), READ_ONLY;
-    /// The minimum number of in-sync replicas for writes to `__transaction_state`. If the topic has
-    /// fewer replicas, all of them are required.
+    /// The minimum number of in-sync replicas for writes to `__transaction_state`. The default
+    /// applies to three or more replicas; with fewer, it is 1. If the topic has fewer replicas than
+    /// a value that is set, all of them are required.
     transaction_state_log_min_isr: i32 = "transaction.state.log.min.isr", "2", at_least(1), READ_ONLY;
     /// The maximum size of a segment of `__transaction_state`, in bytes.
     transaction_state_log_segment_bytes: Count<i32> = "transaction.state.log.segment.bytes", "104857600", at_least(1), READ_ONLY;

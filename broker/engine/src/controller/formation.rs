@@ -38,6 +38,8 @@ structs! {
 /// The active controller's knowledge of the nodes that may still register as brokers.
 #[derive(Debug, Default)]
 pub(super) struct Formation {
+    /// True if the cluster had topics when this controller became active.
+    pub(super) was_in_use: bool,
     /// The voters of the metadata quorum.
     pub(super) voters: Vec<NodeId>,
     /// The nodes that have reported that they are only controllers.
@@ -68,7 +70,8 @@ impl Controller {
     }
 
     fn reason_to_wait(&self, now: Now, image: &Image) -> Option<String> {
-        let Formation { voters, controllers_only, removed, last_new_broker } = &self.formation;
+        let Formation { was_in_use, voters, controllers_only, removed, last_new_broker } =
+            &self.formation;
         let registered = image.brokers().len();
         let mut brokers_expected = 0;
         let mut missing = None;
@@ -91,7 +94,7 @@ impl Controller {
         // The first node of a new cluster may be its only voter. Later, the configuration may
         // still list controllers that were removed.
         let configured = self.options.configured_controllers;
-        if image.topics().is_empty() && registered + controllers_only.len() < configured {
+        if !was_in_use && registered + controllers_only.len() + removed.len() < configured {
             return Some(format!("the configuration lists {configured} controllers"));
         }
 

@@ -135,10 +135,10 @@ pub struct Options {
     pub transactions_replication_factor: i16,
     /// The same for `__share_group_state`: `share.coordinator.state.topic.replication.factor`.
     pub share_state_replication_factor: i16,
-    /// `transaction.state.log.min.isr`.
-    pub transactions_min_in_sync: i32,
-    /// `share.coordinator.state.topic.min.isr`.
-    pub share_state_min_in_sync: i32,
+    /// `transaction.state.log.min.isr`, if it is set.
+    pub transactions_min_in_sync: Option<i32>,
+    /// `share.coordinator.state.topic.min.isr`, if it is set.
+    pub share_state_min_in_sync: Option<i32>,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
     /// The maximum number of partitions that one request may create; 10,000 in Kafka.
@@ -166,8 +166,8 @@ impl Default for Options {
             offsets_replication_factor: 1,
             transactions_replication_factor: 1,
             share_state_replication_factor: 1,
-            transactions_min_in_sync: 2,
-            share_state_min_in_sync: 2,
+            transactions_min_in_sync: None,
+            share_state_min_in_sync: None,
             delete_topics: true,
             partitions_per_request_max: 10_000,
             tokens_per_owner_max: 1_000,
@@ -221,6 +221,7 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
+        let was_in_use = !image.topics().is_empty();
         Self {
             options,
             rules,
@@ -228,7 +229,7 @@ impl Controller {
             sessions,
             unreachable: reachability::Reports::default(),
             cordons: cordons::Reports::default(),
-            formation: formation::Formation::default(),
+            formation: formation::Formation { was_in_use, ..formation::Formation::default() },
             conditions: failures::Conditions::default(),
             postponed_reassignments: BTreeSet::new(),
             balance_at: None,

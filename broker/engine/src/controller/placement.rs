@@ -47,7 +47,7 @@ pub(super) fn place(
         candidates.retain(|broker| !cordoned.contains(&broker.id));
     } else if !request.is_internal {
         let message = format!(
-            "a replication factor of {} cannot be reached: {} of {} broker(s) have all their log directories cordoned",
+            "a replication factor of {} cannot be reached: {} of {} broker(s) have all their log directories cordoned. Uncordon or remove them, or choose fewer replicas",
             request.replication_factor,
             cordoned.len(),
             brokers.len()

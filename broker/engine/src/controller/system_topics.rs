@@ -14,7 +14,7 @@ use crate::metadata::{ConfigRecord, ConfigResource};
 const MIN_IN_SYNC_KEY: &str = "min.insync.replicas";
 
 /// Returns the `min.insync.replicas` of a system topic that does not inherit that key. `configured`
-/// is the value of the topic's own broker key, if it has one.
+/// is the value of the topic's own broker key, if that is set.
 pub fn system_min_in_sync(configured: Option<i32>, replicas: usize) -> String {
     required_in_sync(configured, replicas).to_string()
 }
@@ -45,8 +45,8 @@ impl Controller {
     /// has changed the value with which it was created.
     fn raise_min_in_sync(&self, topic: SystemTopic, before: usize, draft: &mut Draft) {
         let configured = match topic {
-            SystemTopic::TransactionState => Some(self.options.transactions_min_in_sync),
-            SystemTopic::ShareGroupState => Some(self.options.share_state_min_in_sync),
+            SystemTopic::TransactionState => self.options.transactions_min_in_sync,
+            SystemTopic::ShareGroupState => self.options.share_state_min_in_sync,
             SystemTopic::Schemas => None,
             SystemTopic::ConsumerOffsets | SystemTopic::ZooKeeper => return,
         };

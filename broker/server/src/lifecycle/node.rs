@@ -10,6 +10,7 @@ use engine::controller::{self, RegisterBroker};
 use engine::metadata::{Endpoint, Image};
 use platform::{Platform, Tasks, watch};
 use protocol::ids::NodeId;
+use protocol::system_topics::SystemTopic;
 use raft::{ControllerConnections, Deps, RaftHost, RaftOptions};
 use storage::dir::Process;
 use tokio::sync::oneshot;
@@ -30,6 +31,7 @@ use super::shutdown;
 use crate::Broker;
 use crate::access::{self, audit_writer};
 use crate::api::{BrokerHandle, RecordResources};
+use crate::auto_creation::own_min_isr;
 use crate::logs::dirs::probe;
 use crate::logs::dirs::{LogDirs, LogsError};
 use crate::logs::sync::flushers;
@@ -377,8 +379,8 @@ async fn open_controller(
         replication_factor_default: default_factor
             .map(|factor| i16::try_from(factor).unwrap_or(i16::MAX)),
         configured_controllers: config.cluster.controllers().count(),
-        transactions_min_in_sync: config.transactions.transaction_state_log_min_isr,
-        share_state_min_in_sync: config.queues.state_topic_min_isr.into(),
+        transactions_min_in_sync: own_min_isr(SystemTopic::TransactionState, &settings.load()),
+        share_state_min_in_sync: own_min_isr(SystemTopic::ShareGroupState, &settings.load()),
         offsets_replication_factor: config.groups.offsets_topic_replication_factor,
         share_state_replication_factor: config.queues.state_topic_replication_factor,
         transactions_replication_factor: config

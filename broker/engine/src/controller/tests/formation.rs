@@ -60,6 +60,7 @@ fn the_first_voter_waits_for_the_controllers_that_its_configuration_lists() {
     let mut harness = cluster(&[1, 2, 3], Options::default());
     harness.controller.set_voters(nodes(&[1]));
     join(&mut harness, 1);
+    assert_eq!(factor(&mut harness, "chosen", 1), Ok(1));
     assert_eq!(factor(&mut harness, "logs", -1), Err(STILL_FORMING));
 }
 
