@@ -28,7 +28,7 @@ pub(super) fn postponed(
 
     let in_sync = partition.in_sync_followers();
     let mut stopping = in_sync.clone();
-    stopping.retain(|id| is_stopping(*id) && has_fetched(*id, overdue));
+    stopping.retain(|id| is_stopping(*id) && has_fetched(*id, lease.silence_max()));
     if stopping.is_empty() {
         return stopping;
     }

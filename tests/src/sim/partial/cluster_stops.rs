@@ -44,7 +44,11 @@ const CLUSTERS: [&[Role]; 5] = [
 const DISTANCE: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
-    let roles = *CLUSTERS.choose(&mut harness.rng).expect("not empty");
+    let mut roles = *CLUSTERS.choose(&mut harness.rng).expect("not empty");
+    // A separate controller stops at once, and nobody can take the frozen follower out of the ISR.
+    if case == Return::FollowerFrozen && roles.contains(&Controller) {
+        roles = CLUSTERS[0];
+    }
     harness.start(case, (roles, 1), &[]).await?;
     let mut replicas = harness.world.shape.brokers();
     replicas.shuffle(&mut harness.rng);

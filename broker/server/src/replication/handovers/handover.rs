@@ -47,8 +47,9 @@ pub(super) struct SealedState {
     silent: Vec<NodeId>,
     /// The successor's log end offset, if it lacks records.
     successor_end: Option<Offset>,
-    /// True if a produce request waits for an acknowledgement that it can still get.
-    has_pending_acks: bool,
+    /// True if a produce request waits for an acknowledgement that it can still get, or a silent
+    /// follower is about to leave the ISR.
+    must_wait: bool,
     /// The offsets from the high watermark to the end of the log; `None` if it is not sealed yet.
     unreplicated: Option<Range<Offset>>,
 }
@@ -158,17 +159,19 @@ impl Handover {
             silent_for.unwrap_or_else(|| self.began.elapsed()) >= limit
         });
 
-        // The pending requests would wait for a silent follower until it is fenced.
-        let mut has_pending_acks = partition.has_pending_acks();
+        // Pending requests would wait for a silent follower until it is fenced. And if the other
+        // replicas stop too, it would remain as the only one to elect, without their records.
+        let mut must_wait = partition.has_pending_acks();
+        let is_unfit = replication.is_stopping() && silent.iter().any(|id| !caught_up.contains(id));
         let has_live_copy = caught_up.iter().any(|id| !silent.contains(id));
-        if has_pending_acks && has_live_copy && !silent.is_empty() {
+        if (must_wait || is_unfit) && has_live_copy && !silent.is_empty() {
             let config = replication.partitions.hosted_with_config(self.hosted.key());
             let min_insync_replicas = config.and_then(|(_, config)| config.min_insync_replicas);
-            match partition.evict_followers(&silent, min_insync_replicas) {
-                Eviction::Begun => replication.isr_candidates.add(&self.hosted),
-                Eviction::InProgress => {}
-                Eviction::Impossible => has_pending_acks = false,
+            let eviction = partition.evict_followers(&silent, min_insync_replicas);
+            if eviction == Eviction::Begun {
+                replication.isr_candidates.add(&self.hosted);
             }
+            must_wait = eviction != Eviction::Impossible;
         }
 
         let lagging = partition.lagging_followers();
@@ -176,7 +179,7 @@ impl Handover {
             lagging.iter().find(|(id, _)| *id == self.successor).map(|(_, end)| *end);
         let offsets = partition.offsets();
         let unreplicated = Some(offsets.high_watermark..offsets.end);
-        SealedState { caught_up, silent, successor_end, has_pending_acks, unreplicated }
+        SealedState { caught_up, silent, successor_end, must_wait, unreplicated }
     }
 
     /// Returns the report for the controller once the successor or a substitute has caught up, or
@@ -186,8 +189,7 @@ impl Handover {
         replication: &Replication,
         state: SealedState,
     ) -> Option<SealedPartition> {
-        let SealedState { mut caught_up, silent, successor_end, has_pending_acks, unreplicated } =
-            state;
+        let SealedState { mut caught_up, silent, successor_end, must_wait, unreplicated } = state;
         let mut waiting_since = self.sealed_at?;
         let mut has_substitute = false;
         // A stop cannot be cancelled, so it takes any follower, and waits for a slow one.
@@ -199,8 +201,10 @@ impl Handover {
                 }
                 waiting_since = self.progress.map_or(waiting_since, |(_, at)| at);
             }
+            let image = replication.node.image();
+            let can_take_over = |id: &NodeId| !silent.contains(id) && image.brokers().may_lead(*id);
             has_substitute =
-                silent.contains(&self.successor) && caught_up.iter().any(|id| !silent.contains(id));
+                silent.contains(&self.successor) && caught_up.iter().any(can_take_over);
             if has_substitute {
                 caught_up.retain(|id| !silent.contains(id));
             }
@@ -208,7 +212,7 @@ impl Handover {
         let has_caught_up = has_substitute || caught_up.contains(&self.successor);
         // A pending produce request would fail after the change of leader, and a producer without
         // idempotence would then write its records twice.
-        let is_ready = has_caught_up && !has_pending_acks;
+        let is_ready = has_caught_up && !must_wait;
         let limit = replication.node.config().node.broker_session_timeout;
         let is_overdue = waiting_since.elapsed() >= limit;
         if !is_ready && !is_overdue {
