@@ -11,6 +11,7 @@ use super::test_node::{Client, serve, start};
 use crate::peers::lease::HeartbeatOutcome;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[expect(clippy::disallowed_methods, reason = "a real thread must hold the lock meanwhile")]
 async fn a_request_that_waits_beyond_the_lease_appends_nothing() {
     let dir = TempDir::new().expect("a directory");
     let node = Box::pin(start(&dir)).await;
