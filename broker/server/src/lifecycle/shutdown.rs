@@ -65,8 +65,10 @@ pub(super) async fn hand_over(broker: &Broker) {
     replication.begin_shutdown();
     let mut outcome = repeat_heartbeats(broker, Phase::Serving).await;
     // A fenced broker leads nothing, so its followers must catch up first.
+    let led = stopping::seal_all(replication);
     stopping::await_followers(replication).await;
-    stopping::warn_of_unreplicated(replication);
+    // A partition that it inherits later has no records of its own.
+    stopping::warn_of_unreplicated(replication, &led);
     if outcome == Outcome::Done {
         outcome = repeat_heartbeats(broker, Phase::ShuttingDown).await;
     }

@@ -30,7 +30,8 @@ use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use tracing::{debug, info};
 
-use super::{Replication, departures};
+use super::Replication;
+use super::departures::Departures;
 use crate::logs::hosted::{HostedPartition, Key};
 
 /// The maximum number of partitions that one step checks, and that one request changes.
@@ -56,6 +57,7 @@ struct PendingProposal {
 struct IsrCheck<'a> {
     replication: &'a Replication,
     image: &'a Image,
+    departures: &'a Departures,
     now: Instant,
     /// `replica.lag.time.max.ms`.
     lag_max: Duration,
@@ -125,6 +127,7 @@ pub(super) async fn run(replication: Arc<Replication>) {
     let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
     lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut backlog = Backlog::default();
+    let mut departures = Departures::default();
     let mut retries = Retries::default();
     let mut retry_at = tokio::time::Instant::now();
     let mut active = ActivePartitions::new();
@@ -151,7 +154,9 @@ pub(super) async fn run(replication: Arc<Replication>) {
         node.metrics.totals.isr_checks.add(candidates.len() as u64);
         let now = node.platform.clock.instant();
         let image = node.image();
-        let check = IsrCheck { replication: &replication, image: &image, now, lag_max };
+        departures.update(image.brokers(), now);
+        let departures = &departures;
+        let check = IsrCheck { replication: &replication, image: &image, departures, now, lag_max };
         for Candidate { hosted, is_periodic } in candidates {
             match check.propose(&hosted, is_periodic, &mut active, &mut retries) {
                 Ok(Some(proposal)) => proposals.push(PendingProposal { hosted, proposal }),
@@ -196,9 +201,8 @@ impl IsrCheck<'_> {
         let needed = partition.needed_followers(min_insync_replicas, is_read_only);
         let mut postponed = Vec::new();
         if config.is_some_and(|config| config.min_acks != MinAcks::All) {
-            postponed = departures::postponed(
+            postponed = self.departures.postponed(
                 self.replication,
-                brokers,
                 &mut partition,
                 min_insync_replicas,
                 self.now,

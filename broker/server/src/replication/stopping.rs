@@ -187,10 +187,10 @@ fn is_complete_follower(partition: &Partition, id: NodeId) -> bool {
     is_complete && partition.leader.is_some_and(|leader| leader != id)
 }
 
-/// Logs the offsets of this broker's partitions that a replica which could be elected may lack.
-pub(crate) fn warn_of_unreplicated(replication: &Replication) {
+/// Logs the offsets of these partitions that a replica which could be elected may lack.
+pub(crate) fn warn_of_unreplicated(replication: &Replication, led: &[Arc<HostedPartition>]) {
     let mut partitions_at_risk = 0;
-    for hosted in seal_all(replication) {
+    for hosted in led {
         let config = replication.partitions.hosted_with_config(hosted.key());
         if config.is_none_or(|(_, config)| config.min_acks == MinAcks::All) {
             continue;

@@ -45,8 +45,9 @@ const DISTANCE: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
     let mut roles = *CLUSTERS.choose(&mut harness.rng).expect("not empty");
-    // A separate controller stops at once, and nobody can take the frozen follower out of the ISR.
-    if case == Return::FollowerFrozen && roles.contains(&Controller) {
+    // Controllers without a replica stop at once. Without a quorum, nobody can take the frozen
+    // follower out of the ISR.
+    if case == Return::FollowerFrozen {
         roles = CLUSTERS[0];
     }
     harness.start(case, (roles, 1), &[]).await?;
@@ -77,7 +78,8 @@ pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
     if let Some(frozen) = frozen {
         let flows = Flow::of(&harness.world.host(frozen));
         harness.world.network.add_fault(&flows, PacketFault::Blackhole);
-        sleep(Duration::from_millis(harness.rng.random_range(500..1_500))).await;
+        let before_stop_ms = *[0, 50, 500, 1_500].choose(&mut harness.rng).expect("not empty");
+        sleep(Duration::from_millis(before_stop_ms)).await;
     }
     stop_all(harness).await;
     for shipper in &mut shippers {
