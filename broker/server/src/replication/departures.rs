@@ -19,7 +19,7 @@ use crate::logs::hosted::Partition;
 pub(super) struct Departures(BTreeMap<NodeId, Instant>);
 
 impl Departures {
-    /// Moves on to these brokers.
+    /// Records the brokers that are stopping now, and forgets the others.
     pub(super) fn update(&mut self, brokers: &Brokers, now: Instant) {
         let before = std::mem::take(&mut self.0);
         for broker in brokers.iter().filter(|broker| broker.shutting_down) {

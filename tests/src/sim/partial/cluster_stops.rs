@@ -45,8 +45,8 @@ const DISTANCE: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(harness: &mut Harness, case: Return) -> Result<()> {
     let mut roles = *CLUSTERS.choose(&mut harness.rng).expect("not empty");
-    // Controllers without a replica stop at once. Without a quorum, nobody can take the frozen
-    // follower out of the ISR.
+    // Controllers without a replica stop at once. Without a quorum, the frozen follower cannot be
+    // removed from the ISR.
     if case == Return::FollowerFrozen {
         roles = CLUSTERS[0];
     }

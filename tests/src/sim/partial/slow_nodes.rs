@@ -36,9 +36,9 @@ pub(super) enum Slowness {
     ControllerDisk,
     /// Each sync of every node takes over a second.
     AllDisks,
-    /// The replica that is neither the leader nor its successor answers nobody.
+    /// The replica that is neither the leader nor its successor stops responding.
     FrozenThird,
-    /// The replica that the controller prefers as the successor answers nobody.
+    /// The replica that the controller prefers as the successor stops responding.
     FrozenSuccessor,
 }
 

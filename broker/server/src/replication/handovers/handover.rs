@@ -96,7 +96,7 @@ impl Handover {
             // producers.
             return !replication.is_stopping() && waited < config.node.broker_session_timeout;
         }
-        // The next fetch of an idle cluster may take long, and nobody is waiting for the partition.
+        // An idle partition skips this wait: it has no producers, and fetches may be rare.
         self.recent_bytes > 0 && silent_for.is_none_or(|time| time > waited)
     }
 

@@ -136,7 +136,7 @@ fn begin_step(replication: &Replication, handovers: &mut PendingHandovers) {
         }
     }
     debug_assert!(sealed <= SEALED_MAX, "only this function seals, and within the limit");
-    // A few idle partitions delay nobody, and save a step.
+    // If all partitions fit into one step, the idle ones need not wait for the busy ones.
     let needs_steps = sealed + waiting.len() > SEALED_MAX;
     // The sort is stable. Neighbours by name share the parts of the image that a change copies.
     waiting.sort_by_key(|handover| Reverse(handover.recent_bytes));

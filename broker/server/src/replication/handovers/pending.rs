@@ -40,7 +40,7 @@ impl PendingHandovers {
         self.handovers.values_mut()
     }
 
-    /// Moves on to the current image. A handover that has ended is no longer in it.
+    /// Applies the changes in the current image, and drops the handovers that have ended.
     pub(super) fn update(&mut self, replication: &Replication) {
         let old = std::mem::replace(&mut self.image, replication.node.image());
         let mut changed = Vec::from_iter(std::mem::take(&mut self.unresolved));
